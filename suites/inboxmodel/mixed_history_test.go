@@ -156,7 +156,7 @@ type step struct {
 	For  time.Duration `json:",omitempty"`
 
 	// An outage of the database occurs Times times, each after so many Writes of the process.
-	// A limited account refuses Times requests.
+	// A limited account refuses Times requests, and a broken login fails Times times.
 	Times  int `json:",omitempty"`
 	Writes int `json:",omitempty"`
 

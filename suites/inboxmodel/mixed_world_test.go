@@ -219,7 +219,7 @@ func (w *world) emptyTables(ctx context.Context) error {
 		DELETE FROM dead_letters; DELETE FROM calls; DELETE FROM processed_messages; DELETE FROM attempt_journal;
 		DELETE FROM key_versions; DELETE FROM outbox; DELETE FROM decisions; DELETE FROM consumers;
 		DELETE FROM partition_offsets; DELETE FROM losses; DELETE FROM timers; DELETE FROM wanted; DELETE FROM fired;
-		DELETE FROM accounts; DELETE FROM relays; DELETE FROM outbox_destination; UPDATE relay_leases SET owner = NULL, expires_at = '-infinity'`)
+		DELETE FROM accounts; DELETE FROM rates; DELETE FROM relays; DELETE FROM outbox_destination; UPDATE relay_leases SET owner = NULL, expires_at = '-infinity'`)
 	return err
 }
 

@@ -26,6 +26,9 @@ const (
 
 	// updateLast makes all transactions call Semel before they update their account, and not after that.
 	updateLast feature = "update last"
+
+	// withCarrier makes each message call a provider, under MaxRate and with Login.
+	withCarrier feature = "a limit and a login"
 )
 
 // The ways in, besides storingWays.
@@ -47,6 +50,9 @@ const (
 	slowKey  feature = "the handler is slow"
 	failKey  feature = "the handler fails"
 	lockKey  feature = "another session locks the account"
+	limitKey feature = "the key's account is at its limit"
+
+	breakLogin feature = "the token is revoked, and the login fails"
 
 	backlog      feature = "backlog"
 	awaitHealthy feature = "await the healthy keys"
@@ -62,6 +68,9 @@ var (
 
 // A seed whose last three digits are at least firstProgressSeed has a judge of progress.
 const firstProgressSeed = 800
+
+// From firstCarrierSeed on, the judges bystanders and noOperator have withCarrier.
+const firstCarrierSeed = 920
 
 // judgeOf returns the judge of progress that a seed has, or "".
 func judgeOf(seed uint64) feature {
@@ -99,12 +108,16 @@ func drawProgress(seed uint64) history {
 	}
 	d.ways = append(d.subset(ways, 0.3), oneOf(&d.drawer, ways))
 	d.keys = []string{"a", "b", "c", "d", "e", "f", "g", ""}
-	switch judge {
-	case bystanders:
+	switch hasCarrier := seed%1000 >= firstCarrierSeed; {
+	case judge == bystanders && hasCarrier:
+		d.drawLimit()
+	case judge == noOperator && hasCarrier:
+		d.drawLogin()
+	case judge == bystanders:
 		d.drawBystanders()
-	case usersTransactions:
+	case judge == usersTransactions:
 		d.drawTransactions()
-	case restarts:
+	case judge == restarts:
 		d.drawRestarts()
 	default:
 		d.drawFaults()
@@ -142,6 +155,30 @@ func (d *progressDrawer) drawBystanders() {
 		if d.chance(0.5) {
 			d.add(step{Do: backlog, Keys: troubled, Times: 1 + d.IntN(10), Via: d.way()})
 		}
+	}
+}
+
+// drawLimit gives one account a backlog that lasts for minutes under tightRate. It has more keys than the
+// processes have workers. Healthy messages arrive behind it.
+func (d *progressDrawer) drawLimit() {
+	d.Settings = append(d.Settings, withCarrier)
+	troubled := make([]string, replicaCount(d.Settings)*replicaWorkers+1+d.IntN(20))
+	for i := range troubled {
+		troubled[i] = fmt.Sprint("hot", i+1)
+		d.add(step{Do: limitKey, Key: troubled[i]})
+	}
+	d.add(step{Do: backlog, Keys: troubled, Times: (250 + d.IntN(100)) / len(troubled), Via: d.way()})
+	for range 2 {
+		d.add(d.sending(d.way()), step{Do: awaitHealthy})
+	}
+}
+
+// drawLogin lets the login fail at the start, and again after a revocation. All calls end in between,
+// because a call whose token is revoked twice rightly fails.
+func (d *progressDrawer) drawLogin() {
+	d.Settings = append(d.Settings, withCarrier)
+	for range 2 {
+		d.add(step{Do: breakLogin, Times: 1 + d.IntN(4)}, d.sending(d.way()), d.sending(d.way()), step{Do: settle})
 	}
 }
 

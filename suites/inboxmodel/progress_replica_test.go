@@ -69,7 +69,11 @@ func (w *progressWorld) start(ctx context.Context, i int) (err error) {
 	if err != nil {
 		return err
 	}
-	service, err := semel.New(r.pool, r.config(i))
+	cfg, err := r.config(i)
+	if err != nil {
+		return err
+	}
+	service, err := semel.New(r.pool, cfg)
 	if err != nil {
 		return err
 	}
@@ -92,7 +96,7 @@ func (w *progressWorld) start(ctx context.Context, i int) (err error) {
 	}
 }
 
-func (r *replica) config(i int) semel.Config {
+func (r *replica) config(i int) (cfg semel.Config, err error) {
 	settings := r.w.History.Settings
 	c := semel.Consumer{Name: r.w.consumerName(), Handler: r.handle, Config: inbox.Config{Schema: r.w.Schema, Observer: r}}
 	isWeb := i == 0 && settings.has(webProcess)
@@ -110,11 +114,14 @@ func (r *replica) config(i int) semel.Config {
 		r.breaker = breaker.New("provider", breaker.Config{})
 		c.Config.Gates = []*breaker.Breaker{r.breaker}
 	}
-	cfg := semel.Config{Consumers: []semel.Consumer{c}, Logger: logger}
+	if settings.has(withCarrier) {
+		c.Config.Prepare, err = r.carrierCall(logger)
+	}
+	cfg = semel.Config{Consumers: []semel.Consumer{c}, Logger: logger}
 	if settings.has(withRelay) {
 		cfg.Relays = []semel.Relay{{Publisher: r.w.events, Config: outbox.RelayConfig{Schema: r.w.Schema}}}
 	}
-	return cfg
+	return cfg, err
 }
 
 // stop shuts a process down unless it is stopped, or waits for the remains of a crashed one.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -22,6 +23,7 @@ import (
 //	progress_world_test.go    plays a history: processes, troubled keys and faults
 //	progress_replica_test.go  one process, with its handler
 //	progress_sender_test.go   the ways in, and the users' transactions
+//	progress_carrier_test.go  a provider with a limit and a login
 
 // The ways in which such a history can fail, besides those of every history.
 const (
@@ -29,6 +31,7 @@ const (
 	lockFailure    = "a transaction has failed by a lock"
 	startRefused   = "a process cannot start or run"
 	needsOperator  = "a passing fault has left a dead letter"
+	unknownCall    = "a passing fault has left an unknown call"
 )
 
 // TestMixed_Progress plays a few fixed seeds of each judge. It shrinks no history, so that a plant fails it soon.
@@ -44,6 +47,8 @@ func TestMixed_Progress(t *testing.T) {
 		{name: "Transactions", seeds: []uint64{817, 893}},
 		{name: "Restarts", seeds: []uint64{802, 814}},
 		{name: "NoOperator", seeds: []uint64{807, 819}},
+		{name: "Limit", seeds: []uint64{920, 924}},
+		{name: "Login", seeds: []uint64{923, 927}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -114,6 +119,27 @@ func (w *progressWorld) judgeLetters(ctx context.Context) error {
 		len(letters), nameOf(first.Message), first.Reason, w.seen.lastWarnings())}}
 }
 
+// judgeCalls requires that each message has made one booking at the carrier, and that the ledger knows of it.
+func (w *progressWorld) judgeCalls(ctx context.Context) error {
+	if !w.History.Settings.has(withCarrier) {
+		return nil
+	}
+	for _, m := range w.announced() {
+		switch n := w.carrier.bookingsOf(m.Name); {
+		case n == 0:
+			return &broken{verdict{lost, "the booking of " + m.String()}}
+		case n > 1:
+			return &broken{verdict{doubled, "the booking of " + m.String()}}
+		}
+	}
+	var open int
+	err := w.pool.QueryRow(ctx, `SELECT count(*) FROM calls WHERE state <> $1`, int16(callstore.Done)).Scan(&open)
+	if err != nil || open == 0 {
+		return err
+	}
+	return &broken{verdict{unknownCall, fmt.Sprintf("%d calls are not done. The last warnings:\n%s", open, w.seen.lastWarnings())}}
+}
+
 // judgeEffects requires one effect of each message, and the order of each key where the manual promises it.
 // Progress must not be bought with either.
 func (w *progressWorld) judgeEffects(ctx context.Context) error {
@@ -156,6 +182,6 @@ func (w *progressWorld) promisesOrder() bool {
 	if settings.has(withSource) || settings.has(viaInbox) {
 		return true
 	}
-	hasRetries := settings.has(noOperator) || slices.ContainsFunc(w.History.Steps, func(s step) bool { return s.Do == failKey })
+	hasRetries := settings.has(noOperator) || settings.has(withCarrier) || slices.ContainsFunc(w.History.Steps, func(s step) bool { return s.Do == failKey })
 	return len(w.replicas) == 1 && !hasRetries
 }

@@ -34,6 +34,10 @@ type progressWorld struct {
 	// events is the destination of the relays.
 	events *memory.Queue
 
+	// carrier and maxRate serve withCarrier. A process reads maxRate at its start.
+	carrier carrier
+	maxRate int
+
 	// troubles maps each troubled key to its *trouble.
 	troubles sync.Map
 
@@ -66,6 +70,10 @@ func (w *world) playProgress(ctx context.Context) error {
 	p := &progressWorld{
 		world: w, replicas: make([]*replica, replicaCount(w.History.Settings)),
 		events: memory.NewQueue("events"), accepted: map[arrival][]string{},
+		carrier: carrier{bookings: map[string]int{}}, maxRate: ampleRate,
+	}
+	if w.History.Settings.has(withCarrier) && w.History.Settings.has(bystanders) {
+		p.maxRate = tightRate
 	}
 	err := p.play(ctx)
 	return cmp.Or(p.firstVerdict(), err) // a process that has ended explains a later stall
@@ -98,8 +106,10 @@ func (w *progressWorld) take(ctx context.Context, s step) error {
 		w.transact(ctx, s)
 	case backlog:
 		return w.sendBacklog(ctx, s)
-	case stickKey, slowKey, failKey, lockKey:
+	case stickKey, slowKey, failKey, lockKey, limitKey:
 		return w.beginTrouble(ctx, s)
+	case breakLogin:
+		w.carrier.breakLogin(s.Times)
 	case awaitHealthy:
 		return w.judgeBystanders(ctx)
 	case startProcess:
@@ -131,7 +141,7 @@ func (w *progressWorld) finish(ctx context.Context) error {
 	for _, r := range w.running() {
 		r.disarm()
 	}
-	if err := cmp.Or(w.replaceCrashed(ctx), w.startAll(ctx)); err != nil {
+	if err := cmp.Or(w.replaceCrashed(ctx), w.raiseRate(ctx), w.startAll(ctx)); err != nil {
 		return err
 	}
 	if err := w.settle(ctx); err != nil {
@@ -145,7 +155,7 @@ func (w *progressWorld) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	return cmp.Or(w.judgeLetters(ctx), w.judgeEffects(ctx), w.judgeExclusion(ctx))
+	return cmp.Or(w.judgeLetters(ctx), w.judgeEffects(ctx), w.judgeCalls(ctx), w.judgeExclusion(ctx))
 }
 
 // awaitEvents waits until the relays, if there are any, have published all events.
@@ -226,7 +236,7 @@ func (w *progressWorld) troubleOf(key string) *trouble {
 func (t *trouble) suffer(ctx context.Context) error {
 	var done <-chan time.Time // never, for a stuck handler
 	switch {
-	case t.kind == lockKey, isClosed(t.ended):
+	case t.kind == lockKey, t.kind == limitKey, isClosed(t.ended):
 		return nil
 	case t.kind == failKey:
 		return errModel

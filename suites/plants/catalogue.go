@@ -101,6 +101,12 @@ func catalogue() []plant {
 		{"only-quick-attempts", []proof{ // by default, a message is dead after its attempts in memory
 			progress("NoOperator", "a passing fault has left a dead letter"),
 		}},
+		{"turn-awaited-in-worker", []proof{ // under MaxRate, a request sleeps in its worker and joins no line
+			progress("Limit", "a healthy key waits"),
+		}},
+		{"failed-login-is-sent", []proof{ // a request whose login has failed counts as sent
+			progress("Login", "a passing fault has left a dead letter"),
+		}},
 		{"replay-without-claim", []proof{ // concurrent replays all run the handler
 			unit("./inbox", "TestReplay_Twice"),
 		}},
@@ -187,19 +193,22 @@ func catalogue() []plant {
 		}},
 		{"no-intent", []proof{ // a call is made before it is recorded
 			unit("./dedup/calls", "TestDo_IntentFirst"),
-			clients("after-send", 2),
+			clients("after-send", 2, "doubled"),
 		}},
 		{"new-key-per-attempt", []proof{ // the provider treats a retry as a new call
 			unit("./dedup/calls", "TestDo_AnswerLost"),
-			clients("after-answer", 2),
+			clients("after-answer", 2, "doubled"),
 		}},
 		{"refusal-after-unknown", []proof{ // a refused repeat counts as proof that nothing was done
 			unit("./dedup/calls", "TestAnswer_RepeatRefused"),
-			clients("before-intent", 1),
+			clients("before-intent", 1, "doubled"),
 		}},
 		{"asked-while-running", []proof{ // the outcome is queried while the call is in progress
 			unit("./dedup/calls", "TestUnknown_NotAskedWhileInProgress"),
-			clients("after-send", 3),
+			clients("after-send", 3, "doubled"),
+		}},
+		{"sent-call-left-out", []proof{ // StepIf leaves out a call whose response was lost
+			clients("before-intent", 1, "lost"),
 		}},
 		{"answer-unreplicated", []proof{ // a response does not wait for the standby
 			unit("./idempotency", "TestFailover_StandbyWasAway"),

@@ -61,13 +61,13 @@ func relays(point, counter string) proof {
 	}
 }
 
-// clients kills provider clients that are built with the plant. The provider
-// must then have a duplicate effect.
-func clients(point string, kills int) proof {
+// clients kills provider clients that are built with the plant; afterwards counter
+// must not be 0.
+func clients(point string, kills int, counter string) proof {
 	return proof{
 		pkg: "./suites/chaos", test: "TestChaos_Calls", plantEnv: "CHAOS_PLANT",
 		env:   []string{"CHAOS_POINT=" + point, "CHAOS_KILLS=" + strconv.Itoa(kills)},
-		shows: `(?m)CHAOS kills=.* doubled=[1-9]`,
+		shows: `(?m)CHAOS kills=.* ` + counter + `=[1-9]`,
 	}
 }
 

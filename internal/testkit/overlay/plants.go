@@ -114,8 +114,11 @@ func plants() map[string]Plant {
 			if t.before.state != callstore.Failed {
 				t.call.Key += fmt.Sprint("-", t.call.Attempt)
 			}`}},
-		"refusal-after-unknown": {{"dedup/calls/answer.go", "return t.before.isUnresolved() &&", "return false && t.before.isUnresolved() &&"}},
-		"asked-while-running":   {{"dedup/calls/next.go", "return now.Before(c.Deadline)", "return false"}},
+		"refusal-after-unknown":  {{"dedup/calls/answer.go", "return t.before.isUnresolved() &&", "return false && t.before.isUnresolved() &&"}},
+		"asked-while-running":    {{"dedup/calls/next.go", "return now.Before(c.Deadline)", "return false"}},
+		"sent-call-left-out":     {{"dedup/calls/stepif.go", "t.condition == nil || t.unresolved()", "t.condition == nil"}},
+		"turn-awaited-in-worker": {{"breaker/httpbreaker/rate.go", "case p != request.NoWait:\n\t\treturn b.queue(ctx, p)", "case true:\n\t\treturn b.queue(ctx, request.MustSend)"}},
+		"failed-login-is-sent":   {{"breaker/httpbreaker/login.go", "Err: err, notSent: true}", "Err: err}"}},
 
 		"mark-before-confirm": {{"outbox/internal/relay/sender.go", "published := s.publisher.Publish(ctx, msgs)", `
 			go s.publisher.Publish(context.WithoutCancel(ctx), msgs)
