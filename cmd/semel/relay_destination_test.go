@@ -61,8 +61,8 @@ func TestRelay_TwoDestinations(t *testing.T) {
 }
 
 // An outbox has two events of dead letters. They are quarantined if its ordinary event goes to the same place,
-// where consumers would take them for new events. The ordinary event is always published. If the relay
-// cannot tell who reads a place that ignores the route, it warns.
+// where consumers would take them for new events. So they are if their place ignores the route.
+// The ordinary event is always published.
 func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -87,14 +87,13 @@ func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 		route       string // the suffix of DeadLetterRoute
 		ordinary    string // the suffix of the ordinary event's type; empty: the outbox has only letters
 		quarantined int64
-		warns       bool
 	}{
 		{name: "OneTopic", flags: toKafka("-topic", "all"), route: ".dead", ordinary: ".sent", quarantined: 2},
-		{name: "OneTopicOnlyForLetters", flags: toKafka("-topic", "all"), route: ".dead", warns: true},
+		{name: "OneTopicOnlyForLetters", flags: toKafka("-topic", "all"), route: ".dead", quarantined: 2},
 		{name: "TopicByType", flags: toKafka(), route: ".dead", ordinary: ".paid"},
 		{name: "RouteIsAnAggregateType", flags: toKafka(), ordinary: ".paid", quarantined: 2},
 		{name: "OneExchange", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".paid", quarantined: 2},
-		{name: "OtherRoutingKey", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".sent", warns: true},
+		{name: "OtherRoutingKey", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".sent", quarantined: 2},
 		{name: "RoutingKeyByID", flags: toRabbitMQ("-exchange", "NAME", "-routing-key", "aggregate-id"), route: ".dead", ordinary: ".sent", quarantined: 2},
 		{name: "RoutingKeyByType", flags: toRabbitMQ("-exchange", "NAME", "-routing-key", "aggregate-type"), route: ".dead", ordinary: ".paid"},
 		{name: "DefaultExchange", flags: toRabbitMQ(), route: ".dead", ordinary: ".paid", quarantined: 2},
@@ -133,7 +132,6 @@ func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 
 			require.Equal(t, tt.quarantined, total.Quarantined)
 			require.Equal(t, int(tt.quarantined), strings.Count(mustRun(t, db, "outbox", "list", "-quarantined", "-json"), "unset DeadLetterRoute"))
-			require.Equal(t, tt.warns, strings.Contains(relay.stderr.String(), "relay is publishing dead letters without their route"))
 		})
 	}
 }

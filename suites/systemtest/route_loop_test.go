@@ -43,7 +43,7 @@ func TestRoute_LetterReturns(t *testing.T) {
 		require.NoError(t, err)
 		endpoint := httptest.NewServer(hook)
 		t.Cleanup(endpoint.Close)
-		publisher, err := webhook.NewPublisher(endpoint.URL, secret, webhook.PublisherConfig{Logger: b.logger()})
+		publisher, err := webhook.NewPublisher(endpoint.URL+"/"+cfg.DeadLetterRoute, secret, webhook.PublisherConfig{Logger: b.logger()})
 		require.NoError(t, err)
 		t.Cleanup(publisher.CloseIdleConnections)
 		b.relay(t, publisher)

@@ -77,7 +77,7 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 
 func describe(to address) described {
 	name := relayhint.Endpoint(to.url)
-	return relayhint.Describe(relayhint.KnownDestination{Name: name, Place: func(*handler.Message) string { return to.redacted }})
+	return relayhint.Describe(relayhint.KnownDestination{Name: name, Path: to.url.Path, Place: func(*handler.Message) string { return to.redacted }})
 }
 
 // AtOnce implements [handler.LimitedPublisher].

@@ -46,6 +46,9 @@ type KnownDestination struct {
 
 	// Place names the receiver of a message for an error text, as in: topic "orders".
 	Place func(*handler.Message) string
+
+	// Path is the path of an endpoint's URL. It may be a secret, so it is neither recorded nor shown.
+	Path string
 }
 
 // Record returns k.Name as JSON. If k is nil, it returns "".

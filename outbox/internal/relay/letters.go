@@ -3,11 +3,11 @@ package relay
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/singleflight"
@@ -24,6 +24,8 @@ const (
 	// sampleEvery is the shortest interval between two such reads.
 	maxSampled  = 100_000
 	sampleEvery = 10 * time.Second
+
+	letterRemedy = "route the events by their aggregate type and retry it, or unset DeadLetterRoute and discard it"
 )
 
 // letterCheck keeps dead letters away from the consumers of ordinary events. An inbox can write a dead letter
@@ -36,10 +38,8 @@ const (
 // It is safe for concurrent use.
 type letterCheck struct {
 	*env
-	placeOf  func(*handler.Message) string // placeOf is nil if the publisher does not describe its destination.
-	isFixed  bool                          // isFixed is set unless a function of the user chooses the target.
-	sampling singleflight.Group
-	warning  sync.Once
+	destination *relayhint.KnownDestination // destination is nil if the publisher does not describe it.
+	sampling    singleflight.Group
 
 	mu      sync.Mutex         // mu guards the fields below.
 	sorts   map[eventSort]bool // sorts has the sorts that were observed recently.
@@ -51,24 +51,20 @@ type letterCheck struct {
 type eventSort struct{ kind, eventType string }
 
 func newLetterCheck(env *env, destination *relayhint.KnownDestination) *letterCheck {
-	c := &letterCheck{env: env, sorts: map[eventSort]bool{}, places: map[string]bool{}}
-	if destination != nil {
-		c.placeOf, c.isFixed = destination.Place, destination.Name.Target != ""
-	}
-	return c
+	return &letterCheck{env: env, destination: destination, sorts: map[eventSort]bool{}, places: map[string]bool{}}
 }
 
-// admit returns a permanent error for a dead letter that would go where ordinary events go. For an
-// ordinary event it always returns nil.
+// admit returns a permanent error for a dead letter that would go where ordinary events go, or may go.
+// For an ordinary event it always returns nil.
 func (c *letterCheck) admit(ctx context.Context, e *event) error {
-	if c.placeOf == nil {
+	if c.destination == nil || c.destination.Place == nil {
 		return nil
 	}
 	if !relayhint.IsDeadLetter(e.msg) {
 		c.observe(e)
 		return nil
 	}
-	place := c.placeOf(e.msg)
+	place := c.destination.Place(e.msg)
 	if !c.isOrdinary(place) {
 		if _, err, _ := c.sampling.Do("", func() (any, error) { return nil, c.sample(ctx) }); err != nil {
 			// The letter is not at fault. With this mark it waits, and spends no attempt.
@@ -76,26 +72,34 @@ func (c *letterCheck) admit(ctx context.Context, e *event) error {
 		}
 	}
 	if c.isOrdinary(place) {
-		return handler.Permanent(fmt.Errorf("this dead letter would go to %s, where consumers of this outbox's ordinary events would take it for a new event: "+
-			"route the events by their aggregate type and retry it, or unset DeadLetterRoute and discard it", place))
+		return handler.Permanent(fmt.Errorf("this dead letter would go to %s, where consumers of this outbox's ordinary events would take it for a new event: %s",
+			place, letterRemedy))
 	}
 	if c.ignoresRoute(e, place) {
-		c.warning.Do(func() {
-			c.log.WarnContext(ctx, "relay is publishing dead letters without their route: check that no consumer of ordinary events reads this destination",
-				slog.String("aggregate_type", e.aggregate.Kind), slog.String("destination", place))
-		})
+		return handler.Permanent(fmt.Errorf("this dead letter would go to %s, which is not named like its route %q, so a consumer there could take it for a new event: %s; "+
+			"if that destination has only dead letters, set DeadLetterRoute to its name", place, e.aggregate.Kind, letterRemedy))
 	}
 	return nil
 }
 
-// ignoresRoute reports whether a letter goes to a fixed target or is routed by its type. Ordinary events may
-// go there although the relay knows of none: they may come from another outbox, or reach the same queue
-// through a wildcard. But the place may also have only letters, so this is no reason for a quarantine.
+// ignoresRoute reports whether a letter goes to a fixed target or by its type, and its place is not named like
+// its route. Ordinary events may go there although the relay knows of none: they may come later or from another
+// outbox, or reach the same queue through a wildcard.
 func (c *letterCheck) ignoresRoute(letter *event, place string) bool {
-	if strings.Contains(place, letter.aggregate.Kind) {
+	route, target, quotedType := letter.aggregate.Kind, c.destination.Name.Target, strconv.Quote(letter.msg.Type)
+	if strings.HasSuffix(target, relayhint.ByAggregateType) || target == "" && !strings.Contains(place, quotedType) {
 		return false
 	}
-	return c.isFixed || strings.Contains(place, strconv.Quote(letter.msg.Type))
+	if letter.msg.Type != route { // the type "order.paid" does not name the route "order"
+		place = strings.ReplaceAll(place, quotedType, "")
+	}
+	return !strings.Contains(words(place+" "+c.destination.Path), words(route))
+}
+
+// words returns the letters and digits of a name, with a space around each run of them.
+func words(name string) string {
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	return " " + strings.Join(strings.FieldsFunc(name, isSeparator), " ") + " "
 }
 
 func (c *letterCheck) isOrdinary(place string) bool {
@@ -114,7 +118,7 @@ func (c *letterCheck) observe(e *event) {
 		return
 	}
 
-	place := c.placeOf(e.msg) // the user's function runs without the mutex
+	place := c.destination.Place(e.msg) // the user's function runs without the mutex
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.sorts) >= maxSorts {
