@@ -14,8 +14,8 @@
 // Transaction makes a savepoint there, but it ignores its options, and it cannot undo its writes once its
 // context has ended. A hook can keep using its tx and tx.Transaction.
 //
-// Inside a transaction, Create and Save make none of their own. So if a hook such as AfterCreate fails and
-// the handler goes on, the row stays. Put such a call into Run too.
+// If a hook or an association fails, the whole Create, Save, Update or Delete is undone, as on a pool. In a
+// handler that takes a savepoint and two round trips, but only for a model with such a hook or an association.
 //
 // # Time zones
 //
@@ -63,9 +63,10 @@ func scopes() txscope.Driver[*sql.DB, *sql.Tx] {
 func From(ctx context.Context, db *gorm.DB) *gorm.DB {
 	switch tx, err := transactionFor(ctx, db); {
 	case err != nil:
-		return sessionIn(ctx, db, newRefusal(ctx, err))
+		return sessionIn(ctx, db, sessionMark{tx: newRefusal(ctx, err)})
 	case tx != nil:
-		return sessionIn(ctx, db, tx)
+		pool, _ := poolOf(db) // transactionFor has checked it
+		return sessionIn(ctx, db, sessionMark{tx: tx, replacesPool: needsHandlersTx(ctx, pool) && !scopes().InRun(ctx, pool)})
 	}
 	return withContext(ctx, db)
 }
@@ -90,7 +91,7 @@ func Run(ctx context.Context, db *gorm.DB, opts *sql.TxOptions, work func(ctx co
 	}
 	return sqltx.Run(ctx, chosen, opts, func(ctx context.Context, tx *sql.Tx) error {
 		ctx = scopes().Share(ctx, chosen, pool)
-		return work(ctx, sessionIn(ctx, db, tx))
+		return work(ctx, sessionIn(ctx, db, sessionMark{tx: tx}))
 	})
 }
 
@@ -157,11 +158,11 @@ func connOf(db *gorm.DB) gorm.ConnPool {
 // called the hook. Clauses starts a new statement if db would.
 func withContext(ctx context.Context, db *gorm.DB) *gorm.DB { return db.Clauses().WithContext(ctx) }
 
-// sessionIn returns a session whose statements go to tx.
-func sessionIn(ctx context.Context, db *gorm.DB, tx gorm.ConnPool) *gorm.DB {
+// sessionIn returns a session whose statements go to the transaction of mark.
+func sessionIn(ctx context.Context, db *gorm.DB, mark sessionMark) *gorm.DB {
 	session := withContext(ctx, db)
-	session.Statement.ConnPool = tx
-	markSession(session, tx)
+	session.Statement.ConnPool = mark.tx
+	markSession(session, mark)
 
 	// On the pool, GORM's Transaction would undo its writes after an error. Here only a savepoint can do that.
 	session.DisableNestedTransaction = false

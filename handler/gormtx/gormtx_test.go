@@ -120,7 +120,7 @@ func TestFrom_TransactionsOfGORM(t *testing.T) {
 	require.Equal(t, "a", s.TakeRows(t))
 
 	require.Empty(t, s.Handle(t, s.Handler(repotest.InOrder(repotest.Failing(on(hookFails)), repotest.Failing(s.Transaction(on(hookFails)))))))
-	require.Equal(t, "hook", s.TakeRows(t), "only Run undoes a Create whose hook fails")
+	require.Empty(t, s.TakeRows(t))
 
 	require.Contains(t, s.Handle(t, s.Handler(on(func(db *gorm.DB) error { return db.Begin().Error }))), "invalid transaction")
 

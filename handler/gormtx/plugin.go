@@ -54,6 +54,7 @@ func Install(db *gorm.DB) (*Plugin, error) {
 		callbacks.Delete().Before("*").Register(pluginName, check),
 		callbacks.Raw().Before("*").Register(pluginName, check),
 		callbacks.Row().Before("*").Register(pluginName, p.checkRow),
+		installSavepoints(db),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("install gormtx: %w", err)
@@ -105,12 +106,20 @@ func (p *Plugin) checkRow(db *gorm.DB) {
 // sessionMark tells the callbacks that a session comes from [From] or [Run], and which transaction it got.
 // Its type cannot show that, because a transaction on the pool is a *sql.Tx too. The mark is an entry of the
 // session's Plugins, which outlast a new context and a new statement.
-type sessionMark struct{ tx gorm.ConnPool }
+type sessionMark struct {
+	tx gorm.ConnPool
 
-func markSession(session *gorm.DB, tx gorm.ConnPool) {
+	// replacesPool is set if the session would have no transaction outside a handler.
+	replacesPool bool
+
+	// open is set during a write that has a savepoint.
+	open *savepoint
+}
+
+func markSession(session *gorm.DB, mark sessionMark) {
 	plugins := map[string]gorm.Plugin{}
 	maps.Copy(plugins, session.Plugins)
-	plugins[pluginName] = sessionMark{tx: tx}
+	plugins[pluginName] = mark
 	session.Plugins = plugins
 }
 

@@ -81,7 +81,7 @@ func (d Driver[P, T]) completeAndCallBack(ctx context.Context, pool P, unit Unit
 
 // complete calls work and commits unit. It undoes unit after an error or a panic, and if ctx has ended.
 func (d Driver[P, T]) complete(ctx context.Context, pool P, unit Unit[T], work func(context.Context, T) error) error {
-	scope, committed := &Scope[T]{Tx: unit.Tx, independent: unit.independent}, false
+	scope, committed := &Scope[T]{Tx: unit.Tx, independent: unit.independent, ofRun: true}, false
 	defer func() {
 		scope.ended.Store(true)
 		if !committed {

@@ -35,6 +35,9 @@ type Scope[T comparable] struct {
 	// independent is set if Run has begun Tx, which therefore commits without a handler.
 	independent bool
 
+	// ofRun is set if Run has opened the scope, and not With.
+	ofRun bool
+
 	// ended is set once the Run that has opened the scope returns. After With, Tx reports its own end.
 	ended atomic.Bool
 
@@ -105,6 +108,12 @@ func (Driver[P, T]) TxOf(ctx context.Context, pool P) (tx T) {
 func (Driver[P, T]) IsIndependent(ctx context.Context, pool P) bool {
 	scope, known := ctx.Value(poolKey[P]{pool}).(*Scope[T])
 	return known && (scope == nil || scope.independent)
+}
+
+// InRun reports whether ctx belongs to the work of a Run for pool.
+func (Driver[P, T]) InRun(ctx context.Context, pool P) bool {
+	scope, _ := ctx.Value(poolKey[P]{pool}).(*Scope[T])
+	return scope != nil && scope.ofRun
 }
 
 // Share returns a context in which other has the scope that ctx has for pool.
