@@ -12,13 +12,16 @@ import (
 	"net/url"
 	"time"
 
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 )
 
-// api is a provider's API. All calls go through its breaker.
+// api is a provider's API. All calls go through its breaker, keep its rate limit, and carry its token.
 type api struct {
 	account
 
@@ -28,9 +31,10 @@ type api struct {
 
 // account holds the settings for one provider.
 type account struct {
-	Name string
-	URL  string
-	Keys bool // supports idempotency keys
+	Name     string
+	URL      string
+	TokenURL string
+	Keys     bool // supports idempotency keys
 }
 
 // receipt is the provider's answer for a document.
@@ -42,11 +46,18 @@ type receipt struct {
 // opensAfter is how many failures in a row open the breaker of a provider.
 const opensAfter = 3
 
-func newAPI(a account, logger *slog.Logger) api {
+// maxRate is the number of requests that a provider allows in a second, for all senders together.
+const maxRate = 60
+
+func newAPI(a account, ledger *calls.Ledger, logger *slog.Logger) api {
+	credentials := clientcredentials.Config{ClientID: "einvoice", TokenURL: a.TokenURL, AuthStyle: oauth2.AuthStyleInHeader}
 	t := httpbreaker.New(httpbreaker.Config{
-		Name:    func(*http.Request) string { return a.Name },
-		Breaker: breaker.Config{Failures: opensAfter, OpenFor: 500 * time.Millisecond}, // shorter than the default, to keep the example quick
-		Logger:  logger,
+		Name:       func(*http.Request) string { return a.Name },
+		MaxRate:    ledger.Rate(maxRate, time.Second),
+		Login:      func(ctx context.Context, _ string) (httpbreaker.Token, error) { return credentials.Token(ctx) },
+		TokenHosts: []string{a.URL},
+		Breaker:    breaker.Config{Failures: opensAfter, OpenFor: 500 * time.Millisecond}, // shorter than the default, to keep the example quick
+		Logger:     logger,
 	})
 	return api{account: a, client: t.Client(), breaker: t.Breaker(a.Name)}
 }

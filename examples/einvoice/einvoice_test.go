@@ -40,6 +40,7 @@ func TestEInvoice(t *testing.T) {
 		`the providers are down for maintenance for 5s`,
 		`sender-\d finds provider "query" unavailable: its breaker opens`,
 		`sender-\d finds provider "keys" unavailable: its breaker opens`,
+		`faults:.* unauthorized \d+`,
 		`the maintenance is over; it cost 0 attempts`,
 		`\n +10  were cancelled`,
 		`\n +\d+  INV-ord-\d+ +permanent +\d  +ord-\d+ +billing +einvoice-sender-query +send document "INV-ord-\d+" to query: provider rejected "tax_number"`,

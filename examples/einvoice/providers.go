@@ -28,6 +28,9 @@ func chances() map[provider.Fault]float64 {
 // timeout would not find the document yet.
 const lateBy = callTimeout + callGrace/2
 
+// tokenUses is the number of requests after which a provider revokes a token.
+const tokenUses = 50
+
 // providers simulates the external providers. Each is a process with its own
 // ledger file.
 type providers struct {
@@ -66,13 +69,14 @@ func startProviders(variant string) (p *providers, err error) {
 		}
 		keeper, err := provider.Keep(func(addr string) *exec.Cmd {
 			return exec.Command(program, providerRole, "-attended", "-addr", addr, "-ledger", p.ledger(a.Name),
-				"-chance", strings.Join(chance, ","), "-late-by", lateBy.String(), "-seed", fmt.Sprint(3+i))
+				"-chance", strings.Join(chance, ","), "-late-by", lateBy.String(), "-seed", fmt.Sprint(3+i),
+				"-max-rate", fmt.Sprint(maxRate), "-token-uses", fmt.Sprint(tokenUses))
 		})
 		if err != nil {
 			p.close()
 			return nil, err
 		}
-		a.URL = keeper.URL() + "/invoices"
+		a.URL, a.TokenURL = keeper.URL()+"/invoices", keeper.URL()+"/token"
 		if a.Keys {
 			a.URL = keeper.URL() + "/keyed/invoices"
 		}

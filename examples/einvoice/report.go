@@ -64,7 +64,7 @@ func (r *run) printProvider(a account, entries []provider.Entry) {
 	}
 	fmt.Fprintf(r.Out, "  %s, which has %s: %d calls and %d queries, %d effects, %d crashes\n    faults:", a.Name, keys,
 		kinds[provider.Called], kinds[provider.Asked], kinds[provider.Made], r.providers.keepers[a.Name].Deaths())
-	for _, fault := range append(provider.AllFaults(), provider.Maintenance) {
+	for _, fault := range append(provider.AllFaults(), provider.Maintenance, provider.Unauthorized, provider.RateLimited) {
 		if n := faults[fault]; n > 0 {
 			fmt.Fprintf(r.Out, " %s %d", fault, n)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
@@ -21,6 +22,7 @@ func serveProvider(t *testing.T, keys bool, script ...provider.Fault) (a account
 	t.Helper()
 	p, err := provider.New(filepath.Join(t.TempDir(), "ledger.jsonl"), provider.Config{
 		Faults: provider.Faults{Script: script, LateBy: lateBy},
+		Access: provider.Access{TokenUses: tokenUses, MaxRate: maxRate},
 		Die:    func() { panic(http.ErrAbortHandler) },
 	})
 	require.NoError(t, err)
@@ -31,6 +33,7 @@ func serveProvider(t *testing.T, keys bool, script ...provider.Fault) (a account
 	if keys {
 		a = account{Name: variantKeys, URL: server.URL + "/keyed/invoices", Keys: true}
 	}
+	a.TokenURL = server.URL + "/token"
 	return a, p, server.Close
 }
 
@@ -151,9 +154,14 @@ func TestAPI_WrongDocument(t *testing.T) {
 		_, _ = w.Write([]byte(`{"id":"inv_1","number":"INV-other"}`))
 	}))
 	t.Cleanup(server.Close)
-	a := newAPI(account{Name: variantQuery, URL: server.URL}, slog.New(slog.DiscardHandler))
+	b := setup(t)
+	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.config().Schema})
+	require.NoError(t, err)
+	account, _, _ := serveProvider(t, false)
+	account.URL = server.URL
+	a := newAPI(account, ledger, slog.New(slog.DiscardHandler))
 
-	_, err := a.create(t.Context(), "k", document{Number: "INV-o1"})
+	_, err = a.create(t.Context(), "k", document{Number: "INV-o1"})
 	require.ErrorContains(t, err, "a different document")
 	_, _, err = a.find(t.Context(), "INV-o1")
 	require.ErrorContains(t, err, "a different document")

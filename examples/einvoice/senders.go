@@ -36,7 +36,7 @@ func newSenders(pool *pgxpool.Pool, c childConfig) (*semel.Service, error) {
 	}
 	cfg := semel.Config{Logger: c.Logger()}
 	for _, account := range c.Accounts {
-		api := newAPI(account, c.Logger())
+		api := newAPI(account, ledger, c.Logger())
 		cfg.Consumers = append(cfg.Consumers, semel.Consumer{
 			Name:    senderPrefix + api.Name,
 			Handler: sendDocument(api, ledger),
