@@ -77,6 +77,14 @@ func statusError(resp *http.Response) *StatusError {
 	}
 }
 
+// otherLimitError is a rate limit with another status than 429. It shows the ledger a 429, also when the breaker
+// counts it as a failure.
+type otherLimitError struct{ err *StatusError }
+
+func (e *otherLimitError) Error() string     { return e.err.Error() }
+func (e *otherLimitError) Unwrap() error     { return e.err }
+func (*otherLimitError) HTTPStatusCode() int { return http.StatusTooManyRequests }
+
 // Target identifies a request without its query and credentials.
 type Target struct{ Method, Host, Path string }
 

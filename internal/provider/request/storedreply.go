@@ -34,5 +34,8 @@ func Status(err error) int {
 	if !errors.As(err, &answer) {
 		return 0
 	}
+	if wrapper, ok := answer.(error); ok && answer.HTTPStatusCode() == 0 {
+		return Status(errors.Unwrap(wrapper)) // AWS's SDK wraps the error of its HTTP client with the status 0
+	}
 	return answer.HTTPStatusCode()
 }
