@@ -82,7 +82,10 @@ func TestKey_EachEntry(t *testing.T) {
 			require.Equal(t, handler.Dead, accept(t, b.Bundle, in, &handler.Message{ID: "broken", Key: []byte("in_3")}))
 
 			require.Equal(t, "ann ann in_3", b.joined(t, keysInInbox))
-			require.Zero(t, b.Count(t, `SELECT count(ready_at) FROM inbox_messages`))
+			stop := works(t, in) // a row of StoreTx goes behind its key only when it is taken
+			testkit.Await(t, "all rows to wait", func() bool { return b.Count(t, `SELECT count(ready_at) FROM inbox_messages`) == 0 })
+			stop()
+			require.Zero(t, b.Effects(t, msg.ID))
 			require.Equal(t, ofCustomer("ann", "in_2", 1), msg, "the caller's message is unchanged")
 			letter := b.Letters(t)[1]
 			require.Contains(t, letter.Errors[0], "Config.Key")

@@ -138,7 +138,7 @@ func TestPrepared_OnlyHandledMessagesMakeRequests(t *testing.T) {
 				return next(ctx, tx, msg)
 			})
 			routes := handler.Mux(map[string]handler.Func{"order.paid": provider.route(), "order.seen": effect}, handler.Skip)
-			in := b.Inbox(t, b.guarded(handler.Chain(routes, filter), dedup.GuardConfig{Kind: dedup.OneKind}), tt.cfg)
+			in := b.Inbox(t, b.guarded(handler.Chain(routes, filter), dedup.GuardConfig{Kind: dedup.OneKind, Optional: true}), tt.cfg)
 			ofType := func(kind string) *handler.Message {
 				msg := billed(kind, 1)
 				msg.Type = kind

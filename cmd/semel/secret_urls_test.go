@@ -224,7 +224,7 @@ func TestSecretURL_StoredEarlier(t *testing.T) {
 		b.Exec(t, statement, `Post "https://chat.example/hooks/`+urlSecret+`": EOF`)
 	}
 	before := allRows(t, b)
-	page, err := os.ReadFile("../../docs/operating/upgrading.md")
+	page, err := os.ReadFile("../../docs/operating/upgrading-older.md")
 	require.NoError(t, err)
 	_, statement, _ := strings.Cut(string(page), "```sql\n")
 	statement, _, _ = strings.Cut(statement, "```")

@@ -74,7 +74,7 @@ func (s *schedule) Book(ctx context.Context, name string, c request.Claim) (turn
 
 	var micros int64
 	args := []any{dedup.HashID([]byte(name)), interval(s.gap + extra), interval(c.Within), c.Yields, interval(request.MaxBooking + maxPromise)}
-	asked, err := s.query(ctx, "book_turn", args, &turn.IsBooked, &micros, nil)
+	asked, err := s.query(ctx, s.ledger.sql("book_turn"), args, &turn.IsBooked, &micros, nil)
 	if err != nil {
 		return request.Turn{}, sqlstate.MarkOutage(fmt.Errorf("book a turn under MaxRate: %w", err))
 	}
@@ -88,7 +88,7 @@ func (s *schedule) Book(ctx context.Context, name string, c request.Claim) (turn
 func (s *schedule) Invite(ctx context.Context, name string, n int) (invited int, next request.Turn, err error) {
 	var micros int64
 	args := []any{dedup.HashID([]byte(name)), interval(s.gap), interval(request.Lead), n, interval(maxPromise)}
-	_, err = s.query(ctx, "invite", args, &invited, &micros, nil)
+	_, err = s.query(ctx, s.ledger.sql("invite"), args, &invited, &micros, nil)
 	wait := time.Duration(micros) * time.Microsecond
 	switch {
 	case errors.Is(err, pgx.ErrNoRows), wait > request.MaxBooking+maxPromise+s.gap: // one booking sets the row anew
@@ -101,7 +101,7 @@ func (s *schedule) Invite(ctx context.Context, name string, n int) (invited int,
 
 // query runs a statement on the row of a name, and returns the time just before it was sent. If the pool's
 // isolation level is above READ COMMITTED, concurrent statements collide, and it repeats them.
-func (s *schedule) query(ctx context.Context, statement string, args []any, targets ...any) (asked time.Time, err error) {
+func (s *schedule) query(ctx context.Context, sql string, args []any, targets ...any) (asked time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ledger.cfg.StatementTimeout)
 	defer cancel()
 	conn, err := s.ledger.pool.Acquire(ctx)
@@ -111,7 +111,7 @@ func (s *schedule) query(ctx context.Context, statement string, args []any, targ
 	defer conn.Release()
 	for {
 		asked = time.Now()
-		err = conn.Explain(conn.QueryRow(ctx, s.ledger.sql(statement), args...).Scan(targets...))
+		err = conn.Explain(conn.QueryRow(ctx, sql, args...).Scan(targets...))
 		if !sqlstate.IsCollision(err) {
 			return asked, err
 		}

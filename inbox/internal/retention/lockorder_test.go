@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/stored"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
@@ -81,13 +82,13 @@ func TestRefuseClaimAfterKey(t *testing.T) {
 	t.Parallel()
 
 	b := inboxkit.SetupQuiet(t)
-	in := b.Inbox(t, inboxkit.Effect, inbox.Config{Ordering: inbox.Strict})
 	refuseClaimAfterKey(t, b, "k")
 
 	err := pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
-		_, err := in.StoreTx(t.Context(), tx, inboxkit.Keyed("locks the key", "k"))
-		require.NoError(t, err)
-		_, err = in.StoreTx(t.Context(), tx, inboxkit.Message("claims after it"))
+		lock := &pgx.Batch{}
+		stored.New(b.Schema, testkit.Timeout).Of(dedup.ConsumerID("shipping")).QueueLock(lock, stored.KeyHash([]byte("k")))
+		require.NoError(t, tx.SendBatch(t.Context(), lock).Close())
+		_, err := tx.Exec(t.Context(), `INSERT INTO processed_messages (consumer_id, message_id, outcome) VALUES (1, gen_random_uuid(), 1)`)
 		return err
 	})
 

@@ -218,7 +218,9 @@ func TestIndex_ReadsFewRows(t *testing.T) {
 				f.Limit = 10
 				_, listErr := b.store.List(t.Context(), tx, f)
 				_, countErr := b.store.Count(t.Context(), tx, f)
-				_, groupErr := b.store.Groups(t.Context(), tx, f)
+				unpaged := f
+				unpaged.Before, unpaged.After, unpaged.OldestFirst = 0, 0, false
+				_, groupErr := b.store.Groups(t.Context(), tx, unpaged)
 				require.NoError(t, errors.Join(listErr, countErr, groupErr, tx.QueryRow(t.Context(), reads, b.schema).Scan(&scans[1], &rows[1])))
 
 				require.Equal(t, scans[0], scans[1], "sequential scans: %s %+v", mode, f)
