@@ -11,10 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/tables/callstore"
+	"github.com/semel-go/semel/internal/tables/deadletters"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
@@ -139,12 +141,19 @@ func TestErrorBody_EndsWithItsLetter(t *testing.T) {
 			}
 			b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, fingerprint, reason, state, resolved_at)
 				VALUES (consumer_id($1), message_id('evt_1'), 1, $2, 'discarded', now() - interval '1 day')`, consumer, string(tt.reason))
+			// The replay of a mismatch has made the same call, under an id of its own.
+			ofMismatch := deadletters.MismatchID(dedup.MessageID("evt_1"), 1)
+			b.exec(t, `INSERT INTO calls SELECT (jsonb_populate_record(c, jsonb_build_object('message_id', $1::uuid, 'idempotency_key', 'other'))).*
+				FROM calls AS c WHERE message_id = message_id('evt_1')`, ofMismatch)
 
 			purged, err := dlqstore.New(b.Schema).Purge(t.Context(), b.Pool, tt.purge)
 
 			require.NoError(t, err)
 			require.EqualValues(t, 1, purged.Deleted+purged.Redacted)
 			require.Equal(t, tt.wantKept, strings.Contains(string(b.errorBody(t, nil).Bytes), expiredVAT))
+			var isKept bool
+			require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT error_body IS NOT NULL FROM calls WHERE message_id = $1`, ofMismatch).Scan(&isKept))
+			require.Equal(t, tt.reason != dlq.Mismatch, isKept, "the body of the mismatch's own call")
 			b.msg = &handler.Message{ID: "neighbour"}
 			require.NotZero(t, b.errorBody(t, nil))
 		})
