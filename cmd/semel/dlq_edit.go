@@ -82,7 +82,7 @@ func warnOfPayload(stderr io.Writer, original *handler.Message, payload []byte) 
 		at := syntax.Offset + int64(len(payload)-len(text))
 		fmt.Fprintf(stderr, "warning: the message is JSON, but the new payload is not valid JSON: see byte %d\n", at)
 	case !utf8.Valid(text) && json.Valid(text):
-		fmt.Fprintln(stderr, "warning: the new payload is JSON, but not UTF-8, so its invalid bytes would be replaced: save the file as UTF-8")
+		fmt.Fprintln(stderr, "warning: the new payload is JSON, but not UTF-8, so handler.JSON refuses it if it reads the invalid bytes: save the file as UTF-8")
 	}
 }
 

@@ -46,7 +46,7 @@ func TestDLQ_EditWarns(t *testing.T) {
 	services.Slow(t)
 
 	const notJSON = "warning: the message is JSON, but the new payload is not valid JSON: see byte 6\n"
-	const notUTF8 = "warning: the new payload is JSON, but not UTF-8, so its invalid bytes would be replaced: save the file as UTF-8\n"
+	const notUTF8 = "warning: the new payload is JSON, but not UTF-8, so handler.JSON refuses it if it reads the invalid bytes: save the file as UTF-8\n"
 	s := newShop(t)
 	s.send(t, handler.Dead, "a", "a1")
 	tests := []struct{ original, edited, warning string }{
