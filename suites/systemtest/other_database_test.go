@@ -37,10 +37,11 @@ func (g *groupBundle) startReplica(t *testing.T, db *inboxkit.Bundle, opts ...kg
 	r.source = g.Source(kafka.SourceConfig{Logger: r.log.Logger(slog.LevelInfo)}, append(opts, kgo.HeartbeatInterval(200*time.Millisecond))...)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { r.ended <- in.Run(ctx, r.source) }()
-	r.stop = sync.OnceFunc(func() {
+	result := sync.OnceValue(func() error { return <-r.ended })
+	r.stop = func() {
 		cancel()
-		require.NoError(t, <-r.ended)
-	})
+		require.NoError(t, result())
+	}
 	t.Cleanup(r.stop)
 	return r
 }
