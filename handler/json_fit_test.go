@@ -391,7 +391,7 @@ func TestJSON_EmbeddedStructs(t *testing.T) {
 func TestJSON_UnexportedFields(t *testing.T) {
 	t.Parallel()
 
-	type private struct{ cents int }
+	type private struct{ cents int } //nolint:unused // JSON cannot set it
 	for _, build := range []func() handler.Func{
 		decodes[private], decodes[*private], decodes[[]private], decodes[map[string]*private], decodes[struct{ private }],
 	} {

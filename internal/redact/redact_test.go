@@ -40,9 +40,9 @@ func TestURLs(t *testing.T) {
 		{name: "Punctuation", err: errors.New("GET HTTP://[::1]:80/secret: 504 (see 'https://a.example/secret')."), want: "GET http://[::1]:80: 504 (see 'https://a.example')."},
 		{name: "WebSocket", err: errors.New("dial wss://ann:secret@chat.example"), want: "dial wss://chat.example"},
 		{name: "QuotedWithASpace", err: errors.New(`fetch "https://bank.example/a secret" failed`), want: `fetch "https://bank.example" failed`},
-		{name: "QuotedTwice", err: fmt.Errorf("pay: %q", lost(`https://bank.example/?q="a": secret`)), want: `pay: "Post \"https://bank.example\": EOF"`},
-		{name: "QuotedTwiceNoScheme", err: fmt.Errorf("pay: %q", lost("chat:8443/hook/secret")), want: `pay: "Post \"...\": EOF"`},
-		{name: "QuotedTwiceBadPort", err: fmt.Errorf("%q", unparsed), want: `"parse \"...\": invalid port after host"`},
+		{name: "QuotedTwice", err: fmt.Errorf("pay: %q", lost(`https://bank.example/?q="a": secret`).Error()), want: `pay: "Post \"https://bank.example\": EOF"`},
+		{name: "QuotedTwiceNoScheme", err: fmt.Errorf("pay: %q", lost("chat:8443/hook/secret").Error()), want: `pay: "Post \"...\": EOF"`},
+		{name: "QuotedTwiceBadPort", err: fmt.Errorf("%q", unparsed.Error()), want: `"parse \"...\": invalid port after host"`},
 		{name: "CutOff", err: errors.New(`Post "https://bank.example/secr`), want: `Post "https://bank.example`},
 		{
 			name: "InJSON",
