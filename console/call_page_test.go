@@ -130,3 +130,66 @@ func TestLists_BeyondTheLastPage(t *testing.T) {
 	ann.get(oldest).says(http.StatusOK, "Resolve 1 call")
 	ann.get("event?id="+newest).says(http.StatusOK, "Retry 1 event")
 }
+
+// An operator pastes a cut-off response, and the handler fails on it. The call is listed again, and takes
+// another response while its message is an open dead letter. A page that showed the earlier one changes nothing.
+func TestCallPage_ReplacesAnEnteredResponse(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	b.Work(t)
+	ann := b.visit(t, "ann").call("evt-1").press("Resolve", "found", "done", "result", "R-").await("Replace the response")
+	ben := b.visit(t, "ben").call("evt-1")
+
+	ann.press("Replace the response", "result", "R-0").await("Replace the response")
+	ben.press("Replace the response", "result", "R-2").says(http.StatusConflict, "ann decided first", "R-2")
+	last := ann.call("evt-1")
+	b.Fixed.Store(true)
+	last.press("Replace the response", "result", "\ufeffR-1\r\n").await("resolved")
+
+	b.Await(t, 1, `SELECT count(*) FROM effects`)
+	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE result = 'R-1' AND attempts = 1`))
+	ann.get("calls").omits("evt-1")
+}
+
+// A call whose response was left out or not kept is listed while its message is dead. One with the
+// provider's own response is not, and takes no other.
+func TestCalls_ListsDoneCallsWithoutAResponse(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	b.FailAfterCall(t, 2)
+	b.FailAfterCall(t, 3)
+	b.Exec(t, `UPDATE calls SET result = NULL, error = 'too large' WHERE message_text = 'evt-3'`)
+	b.Work(t)
+	ann := b.visit(t, "ann")
+	ann.call("evt-1").press("Resolve", "found", "done").await("is done, without a response")
+
+	ann.get("calls").says(http.StatusOK, "for evt-1", "for evt-3").omits("evt-2")
+	ann.get("message?q=evt-2").follow("create-invoice").says(http.StatusOK, "is done").omits("Replace the response")
+}
+
+// A call is resolved as not done and sent again, or its message is discarded before that. The page says
+// nothing about the first request that would be untrue of the second.
+func TestCallPage_AfterADecision(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	b.LoseAnswer(t, 2)
+	ann := b.visit(t, "ann")
+	waiting := ann.call("evt-2").press("Resolve", "found", "retry").says(http.StatusOK, "is waiting to be sent")
+	ann.get("message?letter=2").press("Discard").says(http.StatusOK).omits("is waiting to be sent")
+	waiting.await("is not sent again, because its message was discarded")
+	b.Fixed.Store(true)
+	b.Work(t)
+
+	resent := ann.call("evt-1").press("Resolve", "found", "not-done").await("evt-1 is done")
+
+	resent.says(http.StatusOK, "The call was sent again afterwards", "First sent with this key", "has had 2 keys").omits("did not carry it out")
+}

@@ -23,6 +23,9 @@ type callList struct {
 	Calls []callstore.Record
 	Pages pager
 	Total int64 // counts the calls of all pages
+
+	// Done has done calls whose message may have failed because the response is missing or wrong.
+	Done []callstore.Record
 }
 
 func (h *Handler) callsPage(ctx context.Context, r *request) error {
@@ -38,6 +41,10 @@ func (h *Handler) callsPage(ctx context.Context, r *request) error {
 	v := callList{frame: r.frame}
 	v.Calls, v.Pages = pageOf(unknown[min(filter.Skip, len(unknown)):], "calls", filter, pageSize)
 	v.Total, err = h.calls.CountUnknown(ctx, h.pool)
+	if err != nil {
+		return err
+	}
+	v.Done, err = h.calls.NeedingResult(ctx, h.pool, pageSize)
 	if err != nil {
 		return err
 	}
@@ -63,6 +70,18 @@ func (v *callView) Unknown() bool { return v.Call.State == callstore.Unknown }
 // LacksResult reports whether the call is done without a result, while its message is dead.
 func (v *callView) LacksResult() bool {
 	return actions.LacksResult(v.Call) && v.Call.LetterState == string(dlq.Open)
+}
+
+// HasForm reports whether the call accepts a decision or a response.
+func (v *callView) HasForm() bool { return v.Unknown() || v.LacksResult() || v.Call.IsReplaceable() }
+
+// TakesResult reports whether the form has a field for the response. An unused call keeps the one it has.
+func (v *callView) TakesResult() bool { return !v.Call.Unused || len(v.Call.Result) == 0 }
+
+// IsResent reports whether the call was sent again after the last decision, which is then about an earlier
+// request.
+func (v *callView) IsResent() bool {
+	return v.Answer != string(callstore.WasDone) && (v.Call.State == callstore.Done || v.Call.Deadline.After(v.Decided.At))
 }
 
 // RunsUntil returns the time until which the call accepts no decision, or zero.
@@ -103,7 +122,7 @@ func (h *Handler) callPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if v.Unknown() && v.RunsUntil().IsZero() || v.LacksResult() {
+	if v.HasForm() && v.RunsUntil().IsZero() {
 		r.Refresh = 0 // the form must stay that of the request which the operator is looking up at the provider
 	}
 	return r.show("call", v)
@@ -149,7 +168,7 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 		return err
 	}
 	page := callLink(ref.ConsumerID, ref.MessageID, ref.Step)
-	result := strings.ReplaceAll(strings.TrimSpace(r.value("result")), "\r\n", "\n")
+	result := strings.ReplaceAll(strings.TrimSpace(strings.TrimPrefix(r.value("result"), "\ufeff")), "\r\n", "\n")
 	r.Sent = result
 	resolution := callstore.Resolution{Decision: callstore.Decision(r.value("found")), By: r.Access.Name}
 	if result != "" {
@@ -161,14 +180,18 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	if err != nil {
 		return h.overtaken(ctx, callsOf(ref), page)
 	}
-	seen := actions.Seen{Attempts: attempts, Done: r.value("state") == callstore.Done.String()}
+	epoch, err := r.id("epoch")
+	if err != nil {
+		return err
+	}
+	seen := actions.Seen{Attempts: attempts, Done: r.value("state") == callstore.Done.String(), Epoch: epoch}
 	if mistake := checkResolution(resolution, seen); mistake != "" {
 		v, err := h.readCall(ctx, r, ref)
 		if err != nil {
 			return err
 		}
 		// The new form must not carry this answer over to a later request.
-		if int64(v.Call.Attempts) != attempts || v.Call.State.String() != r.value("state") {
+		if int64(v.Call.Attempts) != attempts || v.Call.State.String() != r.value("state") || seen.Done && v.Call.Epoch != epoch {
 			return h.overtaken(ctx, callsOf(ref), page)
 		}
 		v.Found, v.Result, v.Mistake = r.value("found"), result, mistake

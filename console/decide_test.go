@@ -144,7 +144,7 @@ func TestCall_OfASupersededMessage(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.Exec(t, `DELETE FROM dead_letters; UPDATE calls SET state = 1; UPDATE processed_messages SET outcome = 2`)
 
-	page := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1").says(http.StatusOK, "does not run again")
+	page := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1").says(http.StatusOK, "does not run now")
 
 	page.press("Resolve", "found", "done").says(http.StatusOK, "ann resolved the call").follow("Back to the calls").says(http.StatusOK, "No call has an unknown outcome")
 }

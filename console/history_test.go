@@ -126,7 +126,7 @@ func TestHistory_DecisionOnACall(t *testing.T) {
 	for decision, want := range map[callstore.Decision][]string{
 		callstore.WasDone: {"ann decided that the call create-invoice was done", "is done, as an operator decided"},
 		callstore.NotDone: {"ann decided that the call create-invoice was not done", "was not done, as an operator decided"},
-		callstore.Retry:   {"ann allowed a retry of the call create-invoice with the same key", "is waiting to be sent"},
+		callstore.Retry:   {"ann allowed a retry of the call create-invoice with the same key", "was allowed a retry"},
 	} {
 		t.Run(string(decision), func(t *testing.T) {
 			t.Parallel()

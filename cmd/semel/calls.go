@@ -44,7 +44,7 @@ func callsList(c *invocation) runFunc {
 	states = append(states, allStates)
 	f := callstore.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
-	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; open means unknown, or started by a process that has exited")
+	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; open means unknown, started by a process that has exited, or done without the provider's result for an open dead letter")
 	c.offer("state", states...)
 	c.flags.StringVar(&f.Step, "step", "", "filter by `step`")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
@@ -62,7 +62,7 @@ func callsList(c *invocation) runFunc {
 			f.State = callstore.State(at) // the index in states equals the value of the state
 		}
 		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store callstore.Store) error {
-			records, err := store.List(ctx, conn, f)
+			records, err := listCalls(ctx, conn, store, f)
 			switch {
 			case err != nil:
 				return err
@@ -81,6 +81,19 @@ func callsList(c *invocation) runFunc {
 			return nil
 		})
 	}
+}
+
+// listCalls returns the calls that match f. The open ones include the done calls that may need a result.
+func listCalls(ctx context.Context, conn *pgx.Conn, store callstore.Store, f callstore.Filter) ([]callstore.Record, error) {
+	records, err := store.List(ctx, conn, f)
+	if err != nil || !f.Open {
+		return records, err
+	}
+	done, err := store.NeedingResult(ctx, conn, bulkPage)
+	records = append(records, slices.DeleteFunc(done, func(r callstore.Record) bool {
+		return f.Consumer != "" && r.Consumer != f.Consumer || f.Step != "" && r.Step != f.Step
+	})...)
+	return records[:min(len(records), f.Limit)], err
 }
 
 // withCalls checks the schema and the consumer, if one is named, and then runs
@@ -197,6 +210,9 @@ func printCall(w io.Writer, r *callstore.Record, jsonPath string) {
 		if !at.time.IsZero() {
 			field(at.label, output.Time(at.time))
 		}
+	}
+	if r.Generation > 1 {
+		field("earlier keys", `not stored; "first sent" refers to this key`)
 	}
 	field("resolved by", r.ResolvedBy)
 	if r.LetterID != 0 {

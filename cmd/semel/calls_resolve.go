@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,8 +30,13 @@ const resolveNote = `First ask the provider whether it executed the call.
              or a second execution is harmless
 
 You can resolve a call that has an unknown outcome and is not in progress, or one
-that is done without a result. The message continues when its dead letter is
-replayed.
+that is done without a result. While its message is an open dead letter, you can
+also replace a result that an operator has entered. The provider's own result is
+never replaced or erased. The message continues when its dead letter is replayed.
+
+FILE must be text: UTF-8 without control characters, except tab, CR and LF. A
+byte order mark and a final line break are dropped. With -exact, the handler gets
+the bytes as they are. Any other file, and an empty one, needs that flag.
 
 With -group, one outcome applies to all unknown calls of a group of dead letters,
 up to 1,000 in one run. First run the command without -yes. The preview ends with
@@ -50,7 +56,8 @@ func callsResolve(c *invocation) runFunc {
 	done := c.flags.Bool("done", false, "the provider executed the call")
 	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
 	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
-	file := c.flags.String("result", "", "with -done: the `file` that contains the exact result; - reads standard input")
+	file := c.flags.String("result", "", "with -done: the `file` that contains the result; - reads standard input")
+	exact := c.flags.Bool("exact", false, "with -result: take the file's bytes as they are, even if it is empty or not text")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("calls")
 	return func(ctx context.Context) error {
@@ -72,6 +79,8 @@ func callsResolve(c *invocation) runFunc {
 			return c.usage("give exactly one of -done, -not-done or -retry")
 		case *file != "" && (!*done || len(messages) != 1):
 			return c.usage("-result is for one message, with -done")
+		case *exact && *file == "":
+			return c.usage("-exact needs -result")
 		case byGroup && confirmed.yes && group.previewed == "":
 			return c.usage("first run the command without -yes: its preview ends with the value of -group that -yes needs")
 		}
@@ -81,7 +90,7 @@ func callsResolve(c *invocation) runFunc {
 			return err
 		}
 		if *file != "" {
-			r.Result, err = input.Read(ctx, "result", *file, maxResultFile)
+			r.Result, err = readResult(ctx, *file, *exact)
 			if err != nil {
 				return err
 			}
@@ -96,6 +105,36 @@ func callsResolve(c *invocation) runFunc {
 	}
 }
 
+// readResult reads the file of -result. Unless exact is set, it drops the bytes that an editor or a shell
+// adds to a text, because the handler would commit them as a part of the provider's response.
+func readResult(ctx context.Context, file string, exact bool) ([]byte, error) {
+	result, err := input.Read(ctx, "result", file, maxResultFile)
+	if err != nil || exact {
+		return result, err
+	}
+	result = bytes.TrimPrefix(result, []byte("\ufeff"))
+	if line, ok := bytes.CutSuffix(result, []byte("\n")); ok {
+		result = bytes.TrimSuffix(line, []byte("\r"))
+	}
+	switch {
+	case len(result) == 0:
+		return nil, errors.New("the result is empty: check the file, or add -exact if the provider's response was empty")
+	case !display.IsText(result):
+		return nil, fmt.Errorf("the result %s is not UTF-8 text: save the file as UTF-8, or add -exact for these bytes", quotedResult(result))
+	}
+	return result, nil
+}
+
+// quotedResult shows a result with its invisible characters. Of a long one it shows both ends, where
+// mistakes of copying are.
+func quotedResult(result []byte) string {
+	const end = 200
+	if len(result) > 2*end {
+		return fmt.Sprintf("%q ... %q", result[:end], result[len(result)-end:])
+	}
+	return fmt.Sprintf("%q", result)
+}
+
 // resolveNamed resolves one call of each message that the arguments name.
 func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store callstore.Store, f callstore.Filter, confirmed *confirmation, r callstore.Resolution) error {
 	var chosen []callstore.Record
@@ -108,6 +147,9 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		// Prefer the calls that need a resolution. Without any, keep the others, so that the report can say why
 		// nothing changed.
 		open := slices.DeleteFunc(slices.Clone(records), func(r callstore.Record) bool { return isKnown(&r) })
+		if len(open) == 0 && r.Result != nil {
+			open = slices.DeleteFunc(slices.Clone(records), func(r callstore.Record) bool { return !r.IsReplaceable() })
+		}
 		if len(open) > 0 {
 			records = open
 		}
@@ -158,7 +200,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	switch r.Decision {
 	case callstore.WasDone:
 		if r.Result != nil {
-			p.will += fmt.Sprintf(", with a result of %d bytes", len(r.Result))
+			p.will += fmt.Sprintf(", with the result %s of %s", quotedResult(r.Result), display.Count(len(r.Result), "byte"))
 		} else {
 			p.will += ", without a result"
 		}
@@ -174,7 +216,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	act := actions.NewStore(c.schema)
 	p.apply = func(id chosenCall) error {
 		// With Seen, the action leaves a call unchanged if it was sent again or resolved after this command read it.
-		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts), Done: id.State == callstore.Done})
+		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts), Done: id.State == callstore.Done, Epoch: id.Epoch})
 		if err == nil {
 			resolved = append(resolved, withoutBodies(call))
 		}
@@ -235,10 +277,14 @@ func whyNotResolved(r *callstore.Record) string {
 	switch {
 	case r.UnderWay && !end.IsZero():
 		return "resolve it after " + output.Time(end)
+	case r.Unused:
+		return "it is known to be done, and keeps its result: confirm that with -done alone"
 	case r.State == callstore.Done && r.Error != "":
 		return "only -done can give it a result"
 	case actions.LacksResult(r):
 		return "it has no result, which -done with -result can add" + by
+	case r.State == callstore.Done && r.Entered:
+		return "-done with -result can replace its result, but only while its message is an open dead letter" + by
 	case r.State == callstore.Failed || r.State == callstore.Ready:
 		return "the call is repeated on the next attempt of its message" + by
 	}

@@ -26,7 +26,7 @@ func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref callstore.
 	err = s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
 		// After a further attempt, the operator has not checked the outcome of the latest request.
 		if seen != nil {
-			locked, err := tx.Exec(ctx, s.sql("lock_call"), ref.ConsumerID, ref.MessageID, ref.Step, seen.Attempts, seen.Done)
+			locked, err := tx.Exec(ctx, s.sql("lock_call"), ref.ConsumerID, ref.MessageID, ref.Step, seen.Attempts, seen.Done, seen.Epoch)
 			if err != nil {
 				return false, fmt.Errorf("lock call %.64q of message %s: %w", ref.Step, ref.MessageID, err)
 			}

@@ -25,8 +25,10 @@ import (
 type Seen struct {
 	Attempts int64
 
-	// Done is set for a call that was shown as done, so that the operator is only adding its result.
-	Done bool
+	// Done is set for a call that was shown as done, so that the operator is only adding or replacing its
+	// result. Epoch then tells one result from the next.
+	Done  bool
+	Epoch int64
 }
 
 // AsSeen returns the database for a replay, discard, reopening or edit of this letter. That action

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
@@ -69,6 +70,15 @@ type Record struct {
 	// ResolvedBy names the operator who last resolved the call.
 	ResolvedBy string
 
+	// Epoch rises with each new owner and each decision.
+	Epoch int64
+
+	// Entered reports that the call is or was [Done] with an operator's result, which may be none.
+	Entered bool
+
+	// Unused reports that the call was done, and is [Unknown] only because its message ended without its effect.
+	Unused bool
+
 	// LetterID and LetterState describe the message's dead letter. LetterID is 0
 	// if there is none.
 	LetterID    int64
@@ -80,6 +90,12 @@ type Record struct {
 	Result  []byte
 	Encoded bool
 	KeyID   string
+}
+
+// IsReplaceable reports whether an operator can replace the call's result. That result must be from an
+// operator too, and the message must be an open dead letter, so that no handler has committed it.
+func (r *Record) IsReplaceable() bool {
+	return r.State == Done && r.Entered && r.LetterState == string(dlq.Open)
 }
 
 // Filter selects the calls to list. The zero value matches all calls.
@@ -150,6 +166,25 @@ func (s Store) Load(ctx context.Context, q Querier, ref Ref) (*Record, error) {
 	return &r, nil
 }
 
+// NeedingResult returns up to limit done calls of open dead letters whose result is missing, or is from an
+// operator. The handler may have failed for that reason. It omits the results, as [Store.List] does.
+func (s Store) NeedingResult(ctx context.Context, q Querier, limit int) (records []Record, err error) {
+	const newestLetters = 10_000
+	refs, err := pgscan.All(ctx, q, pgx.RowToStructByPos[Ref], s.sql("needing_result"), limit, newestLetters)
+	if err != nil {
+		return nil, fmt.Errorf("list calls without a result: %w", err)
+	}
+	for _, ref := range refs {
+		r, err := s.WithCodec(nil).Load(ctx, q, ref)
+		if err != nil {
+			return nil, err
+		}
+		r.Result, r.ErrorBody.Bytes = nil, nil
+		records = append(records, *r)
+	}
+	return records, nil
+}
+
 // CountUnknown returns the number of [Unknown] calls, which need an operator.
 func (s Store) CountUnknown(ctx context.Context, q Querier) (n int64, err error) {
 	if err := q.QueryRow(ctx, s.sql("count")).Scan(&n); err != nil {
@@ -165,7 +200,8 @@ func decodeRecord(row pgx.CollectableRow) (r Record, err error) {
 	err = row.Scan(&r.ConsumerID, &r.MessageID, &r.Step, &r.Consumer, &r.Message,
 		&r.State, &r.Generation, &r.Attempts, &r.Key, pgscan.Time(&created), pgscan.Time(&updated),
 		pgscan.Time(&sentFirst), pgscan.Time(&deadline), pgscan.Time(&lease), &r.UnderWay, &text, &by, &letter, &letterState,
-		pgscan.Bytes(&r.Result), &codec, pgscan.Time(&bodyAt), pgscan.Bytes(&r.ErrorBody.Bytes), &bodyCodec)
+		pgscan.Bytes(&r.Result), &codec, pgscan.Time(&bodyAt), pgscan.Bytes(&r.ErrorBody.Bytes), &bodyCodec,
+		&r.Epoch, &r.Entered, &r.Unused)
 	r.CreatedAt, r.UpdatedAt = created.Time, updated.Time
 	r.SentFirst, r.Deadline, r.LeaseUntil = sentFirst.Time, deadline.Time, lease.Time
 	r.Error, r.ResolvedBy, r.LetterID, r.LetterState = text.String, by.String, letter.Int64, letterState.String

@@ -2,11 +2,13 @@ package callstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/msgrow"
@@ -76,7 +78,9 @@ func (r Resolution) check() error {
 // A lease or deadline that was manually set never to expire does not prevent the change.
 //
 // With [WasDone], Resolve can also supply the result of a [Done] call that has none, because the
-// ledger has not kept it or an operator left it out. It never replaces a result.
+// ledger has not kept it or an operator left it out. It replaces a result only if
+// [Record.IsReplaceable]. No decision erases the provider's own result, so an unused call of that kind
+// accepts only [WasDone]: see [Record.Unused].
 //
 // Resolve does not resume the message: replay its dead letter afterwards. An
 // error does not undo earlier changes.
@@ -94,6 +98,9 @@ func (s Store) Resolve(ctx context.Context, q Querier, r Resolution, refs ...Ref
 	for _, ref := range refs { // one row per statement, to avoid deadlocks
 		tag, err := q.Exec(ctx, s.sql("resolve"), ref.ConsumerID, ref.MessageID, ref.Step, int16(r.Decision.state()),
 			p.Bytes, pgtype.Text{String: p.KeyID, Valid: p.Encoded}, r.By)
+		if err == nil && tag.RowsAffected() == 0 && r.Result != nil {
+			tag, err = s.replace(ctx, q, ref, p, r.By)
+		}
 		if err != nil {
 			return changed, fmt.Errorf("resolve call %.64q of message %s: %w", ref.Step, ref.MessageID, err)
 		}
@@ -102,4 +109,16 @@ func (s Store) Resolve(ctx context.Context, q Querier, r Resolution, refs ...Ref
 		}
 	}
 	return changed, nil
+}
+
+// replace gives a call the result p instead of one that an operator has entered.
+func (s Store) replace(ctx context.Context, q Querier, ref Ref, p msgrow.Payload, by string) (none pgconn.CommandTag, err error) {
+	call, err := s.WithCodec(nil).Load(ctx, q, ref)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return none, nil
+	case err != nil || !call.IsReplaceable():
+		return none, err
+	}
+	return q.Exec(ctx, s.sql("replace"), ref.ConsumerID, ref.MessageID, ref.Step, p.Bytes, pgtype.Text{String: p.KeyID, Valid: p.Encoded}, by, call.LetterID)
 }

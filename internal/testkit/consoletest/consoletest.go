@@ -38,6 +38,10 @@ type Service struct {
 	// Fixed makes the handler and the provider succeed. Without it, only
 	// payloads that contain "corrected" are handled.
 	Fixed atomic.Bool
+
+	// Answers makes only the provider succeed. Requests counts the requests that it has got.
+	Answers  atomic.Bool
+	Requests atomic.Int64
 }
 
 // New returns a service whose worker does not run yet.
@@ -65,7 +69,8 @@ func New(t *testing.T, codec handler.Codec) *Service {
 const invoice = "invoice.requested"
 
 func (s *Service) call(context.Context, string) ([]byte, error) {
-	if s.Fixed.Load() {
+	s.Requests.Add(1)
+	if s.Fixed.Load() || s.Answers.Load() {
 		return []byte("created"), nil
 	}
 	return nil, errors.New("connection reset by peer")
@@ -150,6 +155,15 @@ func (s *Service) LoseAnswer(t *testing.T, n int) {
 	msg.Type = invoice
 	s.Kill(t, msg)
 	s.Exec(t, `UPDATE calls SET deadline = now()`)
+}
+
+// FailAfterCall makes order n a dead letter whose call the provider has answered with "created".
+func (s *Service) FailAfterCall(t *testing.T, n int) {
+	t.Helper()
+	msg := Order(n)
+	msg.Type = invoice
+	s.Answers.Store(true)
+	s.Kill(t, msg)
 }
 
 // Exec runs a statement in the schema.

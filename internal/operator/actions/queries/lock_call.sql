@@ -1,4 +1,5 @@
 -- Locks a call if it is still as the operator saw it: after $4 attempts, and done if $5 is true.
+-- A done call must also have the epoch $6, unless that is 0.
 -- Locks: the call. Index: calls_pkey.
 SELECT
 FROM semel.calls AS c
@@ -7,4 +8,5 @@ WHERE c.consumer_id = $1
     AND c.step = $3
     AND c.attempts = $4::bigint
     AND (c.state = 2) = $5::bool -- done
+    AND (c.state <> 2 OR $6::bigint IN (0, c.epoch))
 FOR UPDATE

@@ -3,13 +3,20 @@
 -- No row: the call needs no decision or may be in progress. A lease or deadline
 -- over 300 years ahead is a manual edit and is cleared. The new epoch
 -- invalidates earlier owners. $7 is never NULL, even for an unnamed operator.
--- An unused call (states/unused.sql) that is confirmed as done keeps its result.
+-- An unused call (states/unused.sql) is known to be done. It can be confirmed, which keeps its
+-- result, or get a result that it lacks. Only an operator's own "done" can become "not done".
 -- Locks: the row. Index: calls_pkey.
 UPDATE semel.calls AS c
 SET state = $4::smallint,
     result = CASE WHEN $4::smallint = 2 AND $5::bytea IS NULL THEN c.result ELSE $5::bytea END,
     result_codec = CASE WHEN $4::smallint = 2 AND $5::bytea IS NULL THEN c.result_codec ELSE $6::text END,
-    error = CASE WHEN $4::smallint <> 2 AND NOT starts_with(c.error, /* states/unused_error.sql */) THEN c.error END, -- on a done call, an error means that the result was not kept
+    entered_epoch = CASE WHEN $4::smallint = 2 AND (
+        $5::bytea IS NOT NULL OR c.entered_epoch = c.epoch OR starts_with(c.error, /* states/unused_error.sql */) IS NOT TRUE
+    ) THEN c.epoch + 1 END,
+    error = CASE -- on a done call, an error means that the result was not kept
+        WHEN NOT starts_with(c.error, /* states/unused_error.sql */) THEN CASE WHEN $4::smallint <> 2 THEN c.error END
+        WHEN $4::smallint = 2 AND $5::bytea IS NULL THEN nullif(replace(c.error, /* states/unused_error.sql */, ''), '')
+    END,
     error_body_at = CASE WHEN $4::smallint <> 2 THEN c.error_body_at END,
     error_body = CASE WHEN $4::smallint <> 2 THEN c.error_body END,
     error_body_codec = CASE WHEN $4::smallint <> 2 THEN c.error_body_codec END,
@@ -27,6 +34,11 @@ WHERE c.consumer_id = $1
       c.state IN (1, 4) -- started, unknown
       AND (c.lease_until IS NULL OR c.lease_until NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '300 years')
       AND (c.deadline IS NULL OR c.deadline NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '300 years')
+      AND (
+          starts_with(c.error, /* states/unused_error.sql */) IS NOT TRUE
+          OR $4::smallint = 2 AND ($5::bytea IS NULL OR coalesce(length(c.result), 0) = 0)
+          OR $4::smallint = 3 AND c.entered_epoch = c.epoch
+      )
       OR c.state = 2
       AND (c.error IS NOT NULL OR coalesce(length(c.result), 0) = 0 AND length($5::bytea) > 0)
       AND $4::smallint = 2

@@ -1,0 +1,91 @@
+package main_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// resolveWith resolves the call of a1 as done, with a file of these bytes.
+func resolveWith(t *testing.T, s *shop, content string, args ...string) result {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "result")
+	require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+	return s.semel(t, append([]string{"calls", "resolve", "-consumer", "shipping", "a1", "-done", "-result", file}, args...)...)
+}
+
+const storedResult = `SELECT encode(result, 'escape') FROM calls`
+
+// A shell or an editor adds bytes to a file, which the handler must not commit as the provider's response.
+func TestCallsResolve_ResultFile(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	s := newShop(t)
+	stageUnknownCall(t, s)
+	for content, want := range map[string]string{
+		"captured\n":         `the result "captured" of 8 bytes`,
+		"\ufeffcaptured\r\n": `the result "captured" of 8 bytes`,
+		"a\tb\r\nc\n\n":      `the result "a\tb\r\nc\n" of 7 bytes`,
+		"\xff\xfeo\x00k\x00": "is not UTF-8 text",
+		"o\x00k\x00":         "is not UTF-8 text",
+		"ok\x1b":             "is not UTF-8 text",
+		"":                   "the result is empty",
+		"\n":                 "the result is empty",
+	} {
+		r := resolveWith(t, s, content)
+		require.Contains(t, r.stdout+r.stderr, want, "%q", content)
+	}
+	require.Contains(t, resolveWith(t, s, "", "-exact").stdout, `the result "" of 0 bytes`)
+
+	require.Zero(t, resolveWith(t, s, "captured\n", "-yes").code)
+	require.Equal(t, "captured", valueOf(t, s.db, storedResult))
+	require.Zero(t, resolveWith(t, s, "\x00ok\n", "-exact", "-yes").code)
+	require.Equal(t, "\\000ok\n", valueOf(t, s.db, storedResult))
+}
+
+// An operator's result can be replaced only while no handler can have read it for a commit.
+func TestCallsResolve_ReplacesAnEnteredResult(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	s := newShop(t)
+	stageUnknownCall(t, s)
+	require.Zero(t, resolveWith(t, s, "capt", "-yes").code)
+	require.Contains(t, mustRun(t, s.db, "calls", "list"), "a1")
+
+	require.Zero(t, resolveWith(t, s, "captured", "-yes").code)
+	mustRun(t, s.db, "dlq", "replay", "1", "-yes")
+
+	require.Contains(t, resolveWith(t, s, "declined", "-yes").stdout, "only while its message is an open dead letter")
+	require.Equal(t, "captured", valueOf(t, s.db, storedResult))
+}
+
+// An operator allows a retry, and the provider then responds. That response is the provider's, although the
+// call names the operator. No decision changes it, also after the message is discarded.
+func TestCallsResolve_KeepsTheProvidersResult(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	s := newShop(t)
+	stageUnknownCall(t, s)
+	resolve := func(answer string) result {
+		return s.semel(t, "calls", "resolve", "-consumer", "shipping", "a1", answer, "-yes")
+	}
+	require.Zero(t, resolve("-retry").code)
+	s.exec(t, `UPDATE calls SET state = 2, result = 'captured', epoch = epoch + 1`)
+	require.Equal(t, 1, resolveWith(t, s, "declined", "-yes").code)
+
+	mustRun(t, s.db, "dlq", "discard", "1", "-yes")
+	for _, refused := range []result{resolve("-retry"), resolve("-not-done"), resolveWith(t, s, "declined", "-yes")} {
+		require.Equal(t, 1, refused.code)
+		require.Contains(t, refused.stdout, "it is known to be done")
+	}
+	require.Zero(t, resolve("-done").code)
+	require.Equal(t, 1, resolveWith(t, s, "declined", "-yes").code)
+	require.Equal(t, "captured", valueOf(t, s.db, storedResult))
+}
