@@ -126,9 +126,10 @@ func TestLateTenant_RefusalEndsNoService(t *testing.T) {
 			require.NoError(t, db.InboxOn(t, db.Pool, "late", inboxkit.Effect, inbox.Config{Ordering: ordering}).Ready(t.Context()))
 		}
 		record(inbox.Strict)
+		pool := db.PoolWith(t, map[string]string{"default_transaction_isolation": "repeatable read"}) // cannot adopt Strict
 
-		lateTenant{admin: db.Pool, pool: db.Pool, firstSchema: first.Schema, late: late(db.Schema, nil)}.requireWaits(t,
-			"inbox.Strict", func() {}, func(log *testkit.Log) {
+		lateTenant{admin: db.Pool, pool: pool, firstSchema: first.Schema, late: late(db.Schema, nil)}.requireWaits(t,
+			"READ COMMITTED", func() {}, func(log *testkit.Log) {
 				record(inbox.BestEffort)
 				awaitStart(t, log)
 			})

@@ -29,6 +29,10 @@ func TestRoute_LetterReturns(t *testing.T) {
 	eachBroker(t, func(t *testing.T, kind string) {
 		b := setup(t, kind, destination{})
 		b.relay(t, b.broker)
+		cfg := cfg
+		if kind == onRabbitMQ { // the relay quarantines a letter for a fixed queue of another name
+			cfg.DeadLetterRoute = b.broker.sourceSpec().Queue.Name
+		}
 		b.start(t, unlessPoisoned, cfg)
 		send(t, b.broker, poisoned())
 		b.requireRoutedOnce(t)
