@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel"
@@ -16,6 +17,7 @@ import (
 	"github.com/semel-go/semel/examples/manual"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/inboxtest"
+	"github.com/semel-go/semel/transports/memory"
 )
 
 // Of two messages from memory, one fails permanently. Only that one is listed.
@@ -29,7 +31,7 @@ func TestPrintLetters(t *testing.T) {
 		}
 		return nil
 	}
-	require.NoError(t, manual.RunOn(t.Context(), db.Pool, semel.Consumer{Name: "shipping", Handler: refuseSecond},
+	require.NoError(t, runOn(t.Context(), db.Pool, semel.Consumer{Name: "shipping", Handler: refuseSecond},
 		&handler.Message{ID: "evt_1"}, &handler.Message{ID: "evt_2"}))
 
 	var out strings.Builder
@@ -53,7 +55,7 @@ func TestCapturesWithoutHTTP(t *testing.T) {
 		return []byte("captured"), nil
 	})
 
-	require.NoError(t, manual.RunOn(t.Context(), db.Pool, consumer,
+	require.NoError(t, runOn(t.Context(), db.Pool, consumer,
 		&handler.Message{ID: "evt_1", Payload: []byte(`{"order": 42, "cents": 100}`)}))
 
 	var status string
@@ -62,4 +64,24 @@ func TestCapturesWithoutHTTP(t *testing.T) {
 	gate := consumer.Config.Gates[0].Stats()
 	require.EqualValues(t, 1, gate.Opened)
 	require.Equal(t, breaker.Closed, gate.State)
+}
+
+// runOn runs a consumer until it has acknowledged all msgs.
+func runOn(ctx context.Context, pool *pgxpool.Pool, consumer semel.Consumer, msgs ...*handler.Message) error {
+	queue := memory.NewQueue("payments")
+	if err := errors.Join(queue.Publish(ctx, msgs)...); err != nil {
+		return err
+	}
+	consumer.Source = memory.NewSource(queue)
+	service, err := semel.New(pool, semel.Config{Consumers: []semel.Consumer{consumer}})
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		_ = queue.Wait(ctx) // until all are acknowledged, or ctx ends
+		stop()
+	}()
+	return service.Run(ctx)
 }

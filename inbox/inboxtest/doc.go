@@ -1,5 +1,9 @@
-// Package inboxtest checks that a handler keeps its effect under retries,
-// concurrency and lost connections.
+// Package inboxtest tests consumers on a real database, without a broker.
+//
+// [Deliver] gives a consumer one message, and [Drain] runs the jobs that follow. [Fire] handles an
+// inbox.Timer without waiting for its time. The test then looks at its tables.
+//
+// [Check] tests that a handler keeps its effect under retries, concurrency and lost connections:
 //
 //	func TestShip(t *testing.T) {
 //		db := inboxtest.Database(t, `CREATE TABLE shipments (order_id bigint)`)
@@ -19,10 +23,6 @@
 //   - keeps state in memory between attempts
 //   - ignores a failed statement, except one that it runs with defer, as a cleanup
 //   - has another effect in a batch, see [Check]
-//
-// # Timers
-//
-// [Fire] handles an inbox.Timer without waiting for its time.
 //
 // # Server
 //

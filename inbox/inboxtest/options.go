@@ -80,22 +80,7 @@ type settings struct {
 // add converts value to a message, and appends it to a lane. lane is the index of that lane's first message.
 // A key that is not nil replaces the message's own.
 func (s *settings) add(value any, key []byte, lane int) {
-	var msg handler.Message
-	var err error
-	switch v := value.(type) {
-	case *handler.Message:
-		if v == nil {
-			err = errors.New("message is nil")
-			break
-		}
-		msg = *v
-	case handler.Message:
-		msg = v
-	case []byte:
-		msg.Payload = v
-	default:
-		msg.Payload, err = json.Marshal(v)
-	}
+	msg, err := messageOf(value)
 	number := len(s.messages) + 1
 	if err != nil {
 		s.err = errors.Join(s.err, fmt.Errorf("encode message %d: %w", number, err))
@@ -106,7 +91,26 @@ func (s *settings) add(value any, key []byte, lane int) {
 	if key != nil {
 		msg.Key = key
 	}
-	s.messages, s.laneOf = append(s.messages, &msg), append(s.laneOf, lane)
+	s.messages, s.laneOf = append(s.messages, msg), append(s.laneOf, lane)
+}
+
+// messageOf converts value as [Messages] says. It also returns a message with an error.
+func messageOf(value any) (_ *handler.Message, err error) {
+	var msg handler.Message
+	switch v := value.(type) {
+	case *handler.Message:
+		if v == nil {
+			return &msg, errors.New("message is nil")
+		}
+		msg = *v
+	case handler.Message:
+		msg = v
+	case []byte:
+		msg.Payload = v
+	default:
+		msg.Payload, err = json.Marshal(v)
+	}
+	return &msg, err
 }
 
 func (s *settings) validate() error {
