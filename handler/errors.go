@@ -72,7 +72,8 @@ func IsBrokerDown(err error) bool {
 // For a stored message, the consumer takes the longer of delay and its own random delay. Short
 // delays thus cannot use up the attempts early. In two cases the consumer uses delay alone: if you set
 // Retry.Attempts below the default, and if you set both Retry.Attempts and Retry.MaxDelay.
-// If a message's first failure has this mark, that failure raises no alarm.
+// If a message's first failure has this mark, that failure raises no alarm. For its first three
+// minutes, such a wait is logged at Info, unless the error is a provider's response.
 func RetryAfter(delay time.Duration, err error) error {
 	if err == nil {
 		return nil

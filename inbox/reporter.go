@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
@@ -18,6 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -106,15 +108,15 @@ func (r *reporter) note(ctx context.Context, it *attempt.Item, a policy.Action) 
 	cause := slog.Any("error", a.Err)
 	switch a.Note {
 	case policy.AttemptFailed:
-		number, delay := slog.Int("attempt", it.Failures.Attempts), slog.Duration("retry_in", a.After)
+		level, number, delay := levelOfFailure(it, a.Err), slog.Int("attempt", it.Failures.Attempts), slog.Duration("retry_in", a.After)
 		switch a.Kind {
 		case policy.RetryHere:
-			r.logOf(it).WarnContext(ctx, "attempt failed", number, delay, cause)
-		case policy.RetryInPlace:
+			r.logOf(it).Log(ctx, level, "attempt failed", number, delay, cause)
+		case policy.RetryInPlace: // it holds up all other messages, so it is never routine
 			r.logOf(it).WarnContext(ctx, "attempt failed: retrying after backoff; all later messages are blocked meanwhile",
 				number, delay, slog.Int("attempts_left", a.AttemptsLeft), failingFor(it), cause)
 		default:
-			r.logOf(it).WarnContext(ctx, "attempt failed: the message is in the inbox and will be retried after backoff",
+			r.logOf(it).Log(ctx, level, "attempt failed: the message is in the inbox and will be retried after backoff",
 				number, delay, slog.Int("attempts_left", a.AttemptsLeft), failingFor(it), cause)
 		}
 		r.observe(ctx, Event{Kind: AttemptFailed, Message: it.Message, Attempt: it.Failures.Attempts, Err: a.Err, Delay: a.After})
@@ -133,6 +135,19 @@ func (r *reporter) note(ctx context.Context, it *attempt.Item, a policy.Action) 
 	case policy.CommonFault:
 		r.logOf(it).ErrorContext(ctx, "many consecutive messages failed although the database is reachable", cause)
 	}
+}
+
+// quietWait is how long a message may wait at its handler's request before the log warns of it.
+const quietWait = 3 * time.Minute
+
+// levelOfFailure returns Info while a handler only says "not yet", as for a webhook that has overtaken its order.
+func levelOfFailure(it *attempt.Item, err error) slog.Level {
+	_, asked := handler.RetryDelay(err)
+	isFromProvider := request.Status(err) != 0 || breaker.Of(err) != nil
+	if asked && !isFromProvider && it.Failures.Last.Sub(it.Failures.First) < quietWait {
+		return slog.LevelInfo
+	}
+	return slog.LevelWarn
 }
 
 // deadLetter reports a committed dead letter.
