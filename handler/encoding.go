@@ -21,7 +21,7 @@ func formatAdvice(msg *Message) string {
 	var format, remedy string
 	switch {
 	case msg.Payload == nil:
-		format, remedy = "missing, as in a Kafka tombstone", "handle msg.Payload == nil in a middleware"
+		format, remedy = "missing, as in a Kafka tombstone", "add the middleware handler.Tombstones"
 	case len(msg.Payload) == 0:
 		format, remedy = "empty", "handle or skip empty payloads in a middleware"
 	case !slices.Contains([]string{"", "identity", "utf-8", "utf8"}, strings.ToLower(declared)):

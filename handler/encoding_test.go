@@ -42,7 +42,7 @@ func TestJSON_Formats(t *testing.T) {
 		msg    handler.Message
 		ending string
 	}{
-		{name: "Tombstone", ending: "Kafka tombstone; handle msg.Payload == nil in a middleware"},
+		{name: "Tombstone", ending: "Kafka tombstone; add the middleware handler.Tombstones"},
 		{name: "Empty", msg: handler.Message{Payload: []byte{}}, ending: "empty; handle or skip empty payloads in a middleware"},
 		{name: "UTF16", msg: handler.Message{Payload: []byte("\xff\xfe{\x00}\x00")}, ending: notUTF8},
 		{name: "Gzip", msg: handler.Message{Payload: []byte("\x1f\x8b\x08\x00")}, ending: notUTF8},

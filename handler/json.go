@@ -25,7 +25,7 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 //
 // The payload must be UTF-8, with or without a byte order mark. UTF-16, compressed
 // payloads and those of a schema registry fail: convert them in a middleware.
-// A Kafka tombstone fails too: handle a nil payload in a middleware.
+// A Kafka tombstone fails too: add the middleware [Tombstones].
 //
 // These payloads also fail, although encoding/json accepts them, because h would get an empty or
 // a damaged value:

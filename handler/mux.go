@@ -73,6 +73,8 @@ func refuseUnknown(_ context.Context, _ pgx.Tx, msg *Message) error {
 	switch {
 	case msg.Origin.Transport == producers.Timer:
 		advice = "add a route for this timer; to drop it, let that route be handler.Skip"
+	case msg.Type == "" && msg.Payload == nil:
+		advice = "it is a tombstone: put the middleware handler.Tombstones before the Mux"
 	case msg.Type == "":
 		advice = `set the type in the producer, or in a middleware before the Mux; to drop such messages, route "" to handler.Skip`
 	}

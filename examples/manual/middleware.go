@@ -21,10 +21,10 @@ func Routes(paid, updated handler.Func) handler.Func {
 	return handler.Chain(routes, handler.Log(slog.Default()))
 }
 
-// SkipTombstones skips the Kafka records that have no value.
-func SkipTombstones(next handler.Func) handler.Func {
+// SkipTestMode skips the messages that a producer has marked as tests.
+func SkipTestMode(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if msg.Payload == nil {
+		if _, isTest := msg.Headers.First("test-mode"); isTest {
 			return handler.Skip(ctx, tx, msg)
 		}
 		return next(ctx, tx, msg)
