@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -26,8 +25,8 @@ const (
 
 	purgeRatesEvery = 10 * time.Minute
 
-	// tripGrowth is the most by which one slow statement raises [schedule.trip].
-	tripGrowth = 5 * time.Millisecond
+	// maxExtra bounds the time that is added to a turn for a distant database.
+	maxExtra = time.Second
 )
 
 // Rate returns a value for httpbreaker.Config.MaxRate: at most n requests of each host or account begin in any
@@ -54,9 +53,7 @@ type schedule struct {
 	// window is how late a request may begin. It is half of the margin, whose rest is left for the network.
 	window time.Duration
 
-	// trip is the shortest recent duration of a booking.
-	trip atomic.Int64
-
+	clock  dbClock
 	purged pace.Throttle
 }
 
@@ -67,20 +64,19 @@ func (s *schedule) Gap() time.Duration { return s.gap }
 func (s *schedule) Book(ctx context.Context, name string, c request.Claim) (turn request.Turn, err error) {
 	s.purge(ctx)
 
-	// The database reads its clock at some time during the round trip, so that trip shortens the window. With a
-	// distant database no window would be left. Each turn is then longer, and the next one is later.
-	trip := time.Duration(s.trip.Load())
-	extra := max(trip-s.window/2, 0)
+	// The uncertainty of the database's clock shortens the window. With a distant database no window would be
+	// left. Each turn is then longer, and the next one is later.
+	extra := min(max(s.clock.uncertainty()-s.window/2, 0), maxExtra)
 
-	var micros int64
+	var turnMicros, nowMicros int64
 	args := []any{dedup.HashID([]byte(name)), interval(s.gap + extra), interval(c.Within), c.Yields, interval(request.MaxBooking + maxPromise)}
-	asked, err := s.query(ctx, s.ledger.sql("book_turn"), args, &turn.IsBooked, &micros, nil)
+	asked, err := s.query(ctx, s.ledger.sql("book_turn"), args, &turn.IsBooked, &turnMicros, &nowMicros, nil)
 	if err != nil {
 		return request.Turn{}, sqlstate.MarkOutage(fmt.Errorf("book a turn under MaxRate: %w", err))
 	}
-	s.trip.Store(int64(min(time.Since(asked), trip+tripGrowth)))
-	wait := time.Duration(micros) * time.Microsecond
-	turn.From, turn.Until = time.Now().Add(wait), asked.Add(wait+s.window+extra)
+	now := s.clock.note(reading{time.Duration(nowMicros) * time.Microsecond, asked, time.Now()})
+	begins := now.at(time.Duration(turnMicros) * time.Microsecond)
+	turn.From, turn.Until = begins.latest, begins.earliest.Add(s.window+extra)
 	return turn, nil
 }
 

@@ -238,6 +238,30 @@ func TestRate_SerializablePool(t *testing.T) {
 	require.True(t, turn.IsBooked)
 }
 
+// One booking is slow, as on a busy machine. Its turn must still have a window. Otherwise each request would book
+// again, which keeps the machine busy.
+func TestRate_SlowBooking(t *testing.T) {
+	t.Parallel()
+
+	c := newCarrier(t)
+	s := request.ScheduleOf(c.ledger.Rate(100_000, 20*time.Second)) // a request may be half a second late
+	for range 3 {
+		_, err := s.Book(t.Context(), "a", request.Claim{})
+		require.NoError(t, err)
+	}
+	lock, err := c.Pool.Begin(t.Context())
+	require.NoError(t, err)
+	_, err = lock.Exec(t.Context(), `UPDATE rates SET next_at = now()`)
+	require.NoError(t, err)
+	committed := make(chan error)
+	time.AfterFunc(time.Second, func() { committed <- lock.Commit(t.Context()) })
+
+	turn, err := s.Book(t.Context(), "a", request.Claim{Within: time.Second})
+
+	require.NoError(t, errors.Join(err, <-committed))
+	require.True(t, turn.Until.After(turn.From), "the window is %s", turn.Until.Sub(turn.From))
+}
+
 func TestRate_Schedule(t *testing.T) {
 	t.Parallel()
 
