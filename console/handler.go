@@ -77,6 +77,8 @@ type Handler struct {
 	checkups   cache[checkup]   // the findings of semel doctor, for the overview
 	readings   readings         // earlier states, which show whether the backlog of an account grows
 
+	interruptions interruptions
+
 	// countTimeout is how long a page waits for a new snapshot or checkup, before it shows the previous one
 	// or a placeholder.
 	countTimeout time.Duration

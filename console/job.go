@@ -26,6 +26,13 @@ const (
 type jobState struct {
 	dlqjobs.Job
 	clock
+
+	// Interruption is the error that has ended this console's work on the job, or "".
+	Interruption string
+}
+
+func (h *Handler) stateOf(job dlqjobs.Job, now clock) jobState {
+	return jobState{Job: job, clock: now, Interruption: h.interruptions.of(&job)}
 }
 
 // Succeeded counts the replayed messages that were handled or superseded. It leaves out the skipped ones,
@@ -40,20 +47,22 @@ func (j jobState) InProgress() bool {
 	return j.State == dlqjobs.Running || j.State == dlqjobs.Done && j.Pending() > 0
 }
 
-// Orphaned reports whether the job is stored as running, but its process seems to have died. DrivenAt is
-// when a process last worked on the job. It is zero in a new job, so the job's age is checked too.
+// Orphaned reports whether the job is stored as running, but no process seems to work on it. DrivenAt is
+// when a process last did. It is zero in a new job, so the job's age is checked too.
 func (j jobState) Orphaned() bool {
-	return j.State == dlqjobs.Running && j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
+	isSilent := j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
+	return j.State == dlqjobs.Running && (isSilent || j.Interruption != "")
 }
 
 // Version changes with each stop of the job. The button "Continue" sends it back. If the job was stopped
 // again after the page was shown, the versions differ, and [Handler.continueJob] leaves the job stopped.
 func (j jobState) Version() string { return strconv.FormatInt(j.EndedAt.UnixMicro(), 10) }
 
-// AwaitsResults reports whether the job may be holding its letters back until a replay succeeds: see
+// AwaitsResults reports whether the job may be holding its letters back until its replays have results: see
 // [dlqjobs.Config.MaxFailures].
 func (j jobState) AwaitsResults() bool {
-	return j.MaxFailures > 0 && j.Left() > 0 && j.Succeeded() == 0 && j.Pending()+j.Failed() >= int64(j.MaxFailures)
+	awaitsSuccess := j.Succeeded() == 0 && j.Pending()+j.Failed() >= int64(j.MaxFailures)
+	return j.MaxUnanswered() > 0 && j.Left() > 0 && (awaitsSuccess || j.Pending() >= j.MaxUnanswered())
 }
 
 // Remaining estimates the time until the last letter starts, or is 0.
@@ -68,7 +77,7 @@ func (h *Handler) readJobs(ctx context.Context, now clock, f dlqjobs.JobFilter) 
 	jobs, err := h.repair.Jobs(ctx, h.pool, f)
 	states := make([]jobState, len(jobs))
 	for i, j := range jobs {
-		states[i] = jobState{j, now}
+		states[i] = h.stateOf(j, now)
 	}
 	return states, err
 }
@@ -133,7 +142,7 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	if job.Action == dlqjobs.Remove {
 		r.Section = "waiting"
 	}
-	v := jobView{frame: r.frame, Job: jobState{job, r.clock}, Rest: offer{frame: r.frame}}
+	v := jobView{frame: r.frame, Job: h.stateOf(job, r.clock), Rest: offer{frame: r.frame}}
 	if v.Job.InProgress() && !v.Job.Orphaned() {
 		r.Refresh = refreshQuickly
 	}

@@ -9,10 +9,14 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
@@ -116,7 +120,7 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	state := jobState{job, r.clock}
+	state := h.stateOf(job, r.clock)
 	canContinue := job.State == dlqjobs.Stopped || state.Orphaned()
 
 	// "seen" has the job's version as the operator's page showed it. If the job was stopped again or continued
@@ -145,13 +149,12 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 // drive runs a job in the background. It waits briefly, so that the next page
 // already shows the result of a small job.
 func (h *Handler) drive(r *request, id int64) error {
+	h.interruptions.byJob.Delete(id)
 	ended := make(chan struct{})
 	started := h.background.start(func(ctx context.Context) {
 		defer close(ended)
 		defer h.snapshots.expire()
-		if _, err := h.repair.Drive(ctx, h.pool, id, nil); err != nil && ctx.Err() == nil {
-			h.cfg.Logger.WarnContext(ctx, "console job interrupted", slog.Int64("job", id), slog.String("error", describe(err)))
-		}
+		h.driveToEnd(ctx, id)
 	})
 	if !started {
 		return errClosed
@@ -161,4 +164,47 @@ func (h *Handler) drive(r *request, id int64) error {
 	case <-time.After(time.Second):
 	}
 	return r.done(link("job", "id", id))
+}
+
+// driveToEnd drives a job, and outlasts outages of the database. Each step commits together with the job's
+// progress, so a step whose connection broke is not repeated. Any other error interrupts the job.
+func (h *Handler) driveToEnd(ctx context.Context, id int64) {
+	for failures := 1; ; failures++ {
+		_, err := h.repair.Drive(ctx, h.pool, id, nil)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		logger := h.cfg.Logger.With(slog.Int64("job", id), slog.String("error", describe(err)))
+		if !sqlstate.IsOutage(err) && !sqlstate.IsUnanswered(err) {
+			logger.WarnContext(ctx, "console job interrupted")
+			if job, loadErr := h.repair.Job(ctx, h.pool, id); loadErr == nil {
+				h.interruptions.byJob.Store(id, interruption{drivenAt: job.DrivenAt, text: describe(err)})
+			}
+			return
+		}
+		logger.WarnContext(ctx, "console job is waiting for the database")
+		if !pace.Sleep(jitter.Draw(200*time.Millisecond, orphanedAfter/3, failures), ctx.Done()) {
+			return
+		}
+	}
+}
+
+// interruptions has the errors that have ended this console's work on jobs. They are kept in memory, because
+// such an error may also prevent any write to the job.
+type interruptions struct {
+	byJob sync.Map // from the id of a job to its interruption
+}
+
+type interruption struct {
+	drivenAt time.Time // that of the job after the error
+	text     string
+}
+
+// of returns the error that has interrupted job. It returns "" if any process has worked on the job since.
+func (all *interruptions) of(job *dlqjobs.Job) string {
+	found, _ := all.byJob.Load(job.ID)
+	if last, ok := found.(interruption); ok && last.drivenAt.Equal(job.DrivenAt) {
+		return last.text
+	}
+	return ""
 }

@@ -259,3 +259,45 @@ func TestDecisions_OneRowForOneAction(t *testing.T) {
 	ann.get("decisions?consumer=mail").says(http.StatusOK, "earlier").omits("3,000")
 	ann.get("decisions?consumer=shipping").says(http.StatusOK, "3,000").omits("earlier")
 }
+
+// The form and the job's page state how many replays can still run after the job has stopped.
+func TestJob_StatesItsBound(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.plantLetters(t, 400)
+
+	cause := b.visit(t, "ann").cause().says(http.StatusOK, "It stops once 10 have failed again", "two seconds")
+
+	cause.press("Replay all", "rate", "200").says(http.StatusOK, "At most 400 queued messages")
+}
+
+// The database ends the job's connection once, in the middle of a replay. The job continues by itself.
+func TestJob_OutlastsItsConnection(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.plantLetters(t, 60)
+	b.Fixed.Store(true)
+	b.Work(t)
+	b.Exec(t, `CREATE SEQUENCE drops;
+		CREATE FUNCTION drop_once() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS
+			'BEGIN IF nextval(''drops'') = 1 THEN PERFORM pg_terminate_backend(pg_backend_pid()); END IF; RETURN NEW; END';
+		CREATE TRIGGER drop_once BEFORE UPDATE ON dead_letter_jobs FOR EACH ROW WHEN (NEW.started > 20) EXECUTE FUNCTION drop_once()`)
+
+	b.visit(t, "ann").cause().press("Replay all").await("60 of 60 were handled")
+
+	require.EqualValues(t, 60, b.Count(t, `SELECT count(*) FROM decisions WHERE action = 'replay'`))
+}
+
+// An error that no retry can fix interrupts a job. Its page shows that error.
+func TestJob_SaysWhyItWasInterrupted(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.plantLetters(t, 2)
+	b.Exec(t, `ALTER TABLE dead_letter_jobs ADD CONSTRAINT frozen_for_audit CHECK (started = 0)`)
+
+	b.visit(t, "ann").cause().press("Replay all").await("frozen_for_audit").omits("has ended")
+}

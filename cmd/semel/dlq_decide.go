@@ -29,7 +29,7 @@ import (
 func dlqReplay(c *invocation) runFunc {
 	c.takesArguments()
 	r := declareBulk(c, dlqjobs.Replay, 50) // by default 50 replays a second
-	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop after this many have failed again; -1 never stops")
+	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop after this many have failed again, with up to two seconds of -rate still queued; -1 never stops")
 	c.flags.IntVar(&r.Try, "try", 0, "replay this many first, and continue only when all of them are handled")
 	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long -try waits for their results")
 	reopen := c.flags.Bool("reopen", false, "replay discarded dead letters as new messages, last in their key's order")

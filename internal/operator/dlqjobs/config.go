@@ -34,6 +34,10 @@ const (
 	// defaultDrainWait outlasts the default lease, for which a killed process can hold a message.
 	defaultDrainWait = 2 * time.Minute
 
+	// aheadSeconds is how far a replay may run ahead of its results. An idle worker polls only once a second,
+	// so a shorter time would slow a healthy job down.
+	aheadSeconds = 2
+
 	minRate, maxRate = 1e-6, 1e9
 )
 
@@ -60,8 +64,8 @@ type Config struct {
 	// counts as soon as it waits for a retry, because it may die only hours later.
 	// Defaults to 10; negative means no limit.
 	//
-	// A consumer that is paused or not running gives no results, so nothing could stop the job. A job
-	// with a Rate therefore queues only MaxFailures replays for it, until it has handled one.
+	// Replays that are queued by then still run: see [Config.MaxUnanswered]. If the consumer is paused, or is
+	// known not to run when the job begins, a job with a Rate queues only MaxFailures until one is handled.
 	MaxFailures int
 
 	// Try is the number of letters that [Replay] starts first, as a test: the job's try. The job continues
@@ -85,6 +89,18 @@ type Config struct {
 // CoversMessages reports whether the job acts on stored messages. Each one that it drops then adds to
 // [Job.Total] and [Job.Started].
 func (c Config) CoversMessages() bool { return c.Action == Remove || c.Drain }
+
+// MaxUnanswered returns how many queued replays of a [Job] may lack a result: two seconds of Rate, or
+// MaxFailures if that is more. Only results can stop a job, so it waits at this bound. Replays that wait
+// behind their key or in a line do not count, and a try has its own size.
+//
+// It returns 0 for a job without such a bound: one without a Rate, or one that failures never stop.
+func (c Config) MaxUnanswered() int64 {
+	if c.Action != Replay || c.MaxFailures < 0 || c.Rate < 0 {
+		return 0
+	}
+	return max(int64(c.Rate*aheadSeconds), int64(c.MaxFailures))
+}
 
 func (c Config) withDefaults() Config {
 	if c.Action == Replay {

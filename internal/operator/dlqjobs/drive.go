@@ -66,6 +66,10 @@ type driver struct {
 	probing   bool
 	successes int64
 
+	// ceiling is the value of [Job.Started] at which the job waits for results: see [Config.MaxUnanswered].
+	// Each check sets it. It is no count of this driver's steps, so it also holds for several drivers.
+	ceiling int64
+
 	drain drain
 }
 
@@ -136,15 +140,21 @@ func (d *driver) check(ctx context.Context) error {
 	return err
 }
 
-// watchConsumer sets d.probing. Queued replays cannot be withdrawn, and only their results can stop a job. So
-// if the consumer is paused, or is not known to take messages when the driver begins, the job waits for one
-// success. It does not always wait for one, because an idle worker polls only once a second.
+// watchConsumer sets d.ceiling and d.probing. Queued replays cannot be withdrawn, and only their results can
+// stop a job. So if the consumer is paused, or is not known to take messages when the driver begins, the job
+// waits for one success. It does not always wait for one, because an idle worker polls only once a second.
 //
 // Only a pause is noticed later on: a consumer with ActivityOff never seems to run.
 func (d *driver) watchConsumer(ctx context.Context, tx pgx.Tx, job *Job) error {
-	if job.Action != Replay || job.MaxFailures < 0 || job.Rate < 0 {
+	if job.MaxUnanswered() == 0 {
 		return nil
 	}
+	heldUp, err := pgscan.One(ctx, tx, pgx.RowTo[int64], d.store.sql("held_up"), d.id)
+	if err != nil {
+		return err
+	}
+	d.ceiling = job.Started + job.MaxUnanswered() - max(job.Pending()-heldUp, 0)
+
 	var paused, takesMessages bool
 	if err := pgscan.Into(ctx, tx, []any{&paused, &takesMessages}, d.store.sql("consumer"), d.id, nil); err != nil {
 		return err
@@ -218,6 +228,9 @@ type position struct {
 	// lastID is the last letter that the job has reached.
 	lastID int64
 
+	// started is [Job.Started].
+	started int64
+
 	// room counts the letters that may start before MaxFailures replays have failed or lack a result.
 	room int64
 }
@@ -226,7 +239,7 @@ type position struct {
 // settings of the transaction, so it is not scanned.
 func (s Store) lock(ctx context.Context, tx pgx.Tx, id int64) (p position, err error) {
 	var micros int64
-	err = tx.QueryRow(ctx, s.sql("lock"), id).Scan(&p.running, &p.left, &p.untried, &micros, &p.lastID, &p.room, nil)
+	err = tx.QueryRow(ctx, s.sql("lock"), id).Scan(&p.running, &p.left, &p.untried, &micros, &p.lastID, &p.started, &p.room, nil)
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = ErrNoJob
 	}
@@ -243,8 +256,11 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 		if d.job.Rate > 0 {
 			n = min(n, max(1, int64(d.job.Rate/stepsPerSecond)))
 		}
-		if d.probing && !d.job.Trying { // a try has its own size
-			n = min(n, p.room)
+		if d.job.MaxUnanswered() > 0 && !d.job.Trying { // a try has its own size
+			n = min(n, d.ceiling-p.started)
+			if d.probing {
+				n = min(n, p.room)
+			}
 		}
 		switch {
 		case err != nil:

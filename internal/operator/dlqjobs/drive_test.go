@@ -1,6 +1,7 @@
 package dlqjobs_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -378,16 +379,69 @@ func TestDrive_TryWaitsForAPausedConsumer(t *testing.T) {
 	require.ElementsMatch(t, want, b.effects(t))
 }
 
-// A job holds its replays back only for a consumer that may not take them. Here the consumer reports that it
-// is running, but gives no result. The job keeps its rate until an operator pauses that consumer.
-func TestDrive_WaitsOnlyForAnAbsentConsumer(t *testing.T) {
+// seemsToRun plants the record of a process that reports to be running, but handles nothing. A consumer
+// looks like that for a while after it was killed.
+const seemsToRun = `INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
+	VALUES (gen_random_uuid(), consumer_id('shipping'), 'host/1', now(), now() + interval '1 h')`
+
+// Only results can stop a job, and queued replays cannot be withdrawn. So the job runs at most two seconds
+// of its rate ahead of the results. Replays that wait behind a key or in a line do not hold it up.
+func TestDrive_BoundsReplaysWithoutAResult(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	tests := []struct {
+		name        string
+		cfg         dlqjobs.Config
+		meanwhile   string
+		wantStarted int64
+	}{
+		{name: "TwoSecondsOfTheRate", cfg: dlqjobs.Config{Rate: 10, MaxFailures: 2}, wantStarted: 20},
+		{name: "MaxFailuresIsMore", cfg: dlqjobs.Config{Rate: 10, MaxFailures: 22}, wantStarted: 22},
+		{name: "BehindAKey", cfg: dlqjobs.Config{Rate: 10}, meanwhile: `UPDATE inbox_messages SET ready_at = NULL WHERE dead_letter_id <= 3 AND parked_at IS NULL`, wantStarted: 23},
+		{name: "InALine", cfg: dlqjobs.Config{Rate: 10}, meanwhile: `UPDATE inbox_messages SET waits_for = 'psp' WHERE dead_letter_id <= 4 AND parked_at IS NULL`, wantStarted: 24},
+		{name: "NoRate", cfg: dlqjobs.Config{Rate: -1}, wantStarted: 30},
+		{name: "NeverStops", cfg: dlqjobs.Config{Rate: 10, MaxFailures: -1}, wantStarted: 30},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, nil)
+			b.kill(t, 1, 30)
+			b.exec(t, seemsToRun)
+			tt.cfg.Action = dlqjobs.Replay
+			ctx, cancel := context.WithTimeout(t.Context(), deadline)
+			defer cancel()
+			checksAtBound := 0
+
+			job, _ := b.store.Drive(ctx, b.Pool, b.start(t, tt.cfg), func(j dlqjobs.Job) {
+				b.exec(t, cmp.Or(tt.meanwhile, `SELECT`))
+				if j.Started >= tt.wantStarted {
+					checksAtBound++
+				}
+				if checksAtBound == 4 {
+					cancel()
+				}
+			})
+
+			require.Equal(t, tt.wantStarted, job.Started)
+			b.failure.Store(nil)
+			b.work(t)
+			require.Equal(t, dlqjobs.Done, b.drive(t, job.ID).State, "results let the job go on")
+		})
+	}
+}
+
+// The consumer reports that it is running, but gives no result. The job goes beyond MaxFailures, until an
+// operator pauses that consumer.
+func TestDrive_WaitsForAPausedConsumer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
 	b := setup(t, nil)
 	b.kill(t, 1, 30)
-	b.exec(t, `INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
-		VALUES (gen_random_uuid(), consumer_id('shipping'), 'host/1', now(), now() + interval '1 h')`)
+	b.exec(t, seemsToRun)
 	id := b.start(t, dlqjobs.Config{Action: dlqjobs.Replay, Rate: 10, MaxFailures: 2})
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()

@@ -8,6 +8,7 @@ SELECT
     CASE WHEN trying THEN try - started ELSE total END,
     (extract(epoch FROM next_at - clock_timestamp()) * 1e6)::bigint,
     last_id,
+    started,
     max_failures + accepted_failures - (started - handled - superseded - skipped),
     set_config('idle_in_transaction_session_timeout', '1min', true) || set_config('jit', 'off', true) || set_config('enable_seqscan', 'off', true)
 FROM semel.dead_letter_jobs
