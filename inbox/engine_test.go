@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -292,9 +294,10 @@ func TestProcess_OrderOfAKey(t *testing.T) {
 func TestProcess_ObserverPanics(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b, log := setup(t), &testkit.Log{}
 	in := b.Inbox(t, effect, inbox.Config{
-		Observer: inbox.ObserverFunc(func(_ context.Context, e inbox.Event) { panic(e.Kind.String()) }),
+		Observer: inbox.ObserverFunc(func(context.Context, inbox.Event) { panic("POST https://metrics.example/push?key=secret") }),
+		Logger:   log.Logger(slog.LevelError),
 	})
 
 	outcome, err := in.Process(t.Context(), message("evt_1"))
@@ -302,6 +305,8 @@ func TestProcess_ObserverPanics(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, handler.Processed, outcome)
 	require.Zero(t, b.Pool.Stat().AcquiredConns())
+	require.True(t, log.Has("observer panicked", "https://metrics.example"))
+	require.NotContains(t, log.String(), "key=secret")
 }
 
 // A value that Prepare keeps reaches the handler of the same attempt only.

@@ -94,13 +94,7 @@ type PanicError struct {
 }
 
 // Error includes the panic value.
-func (e *PanicError) Error() string {
-	err := e.Unwrap()
-	if err == nil {
-		err = fmt.Errorf("%v", e.Value)
-	}
-	return fmt.Sprintf("handler panicked: %v", redact.URLs(err))
-}
+func (e *PanicError) Error() string { return "handler panicked: " + redact.Panic(e.Value) }
 
 // Unwrap returns the value if it is an error.
 func (e *PanicError) Unwrap() error {

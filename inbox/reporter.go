@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/redact"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -66,7 +67,7 @@ func (r *reporter) observe(ctx context.Context, e Event) {
 	defer func() {
 		if value := recover(); value != nil {
 			r.cfg.Logger.ErrorContext(ctx, "observer panicked", slog.String("consumer", r.consumer),
-				slog.String("event", e.Kind.String()), slog.Any("panic", value), slog.String("stack", string(debug.Stack())))
+				slog.String("event", e.Kind.String()), slog.String("panic", redact.Panic(value)), slog.String("stack", string(debug.Stack())))
 		}
 	}()
 	e.Consumer = r.consumer

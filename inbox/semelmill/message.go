@@ -2,7 +2,6 @@ package semelmill
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/ThreeDotsLabs/watermill/message"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/redact"
 )
 
 // addedTag marks a header that Semel has added: see [handler.Header.Tag].
@@ -42,7 +42,7 @@ func (b *Bridge) describe(m *message.Message, msg *handler.Message) {
 	defer func() {
 		if value := recover(); value != nil {
 			b.cfg.Logger.ErrorContext(m.Context(), "Config.Describe panicked: the message has no key or time",
-				idOf(msg), slog.String("panic", fmt.Sprint(value)))
+				idOf(msg), slog.String("panic", redact.Panic(value)))
 		}
 	}()
 	d := b.cfg.Describe(m)

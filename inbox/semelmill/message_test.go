@@ -103,12 +103,13 @@ func TestMessage_Describe(t *testing.T) {
 func TestMessage_DescribePanics(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, semelmill.Config{Describe: func(*message.Message) semelmill.Delivery { panic("no key") }}, inbox.Config{})
+	b := setup(t, semelmill.Config{Describe: func(*message.Message) semelmill.Delivery { panic("no key at https://keys.example/v1?token=secret") }}, inbox.Config{})
 	b.wrap(nil)
 	b.run()
 
 	b.requireAcknowledged(newMessage("a", nil))
 
 	require.Equal(t, 1, b.Effects(t, "a"))
-	require.True(t, b.log.Has("Config.Describe panicked", "no key"), b.log.String())
+	require.True(t, b.log.Has("Config.Describe panicked", "no key at https://keys.example"), b.log.String())
+	require.NotContains(t, b.log.String(), "secret")
 }

@@ -5,6 +5,7 @@
 package redact
 
 import (
+	"fmt"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -26,6 +27,15 @@ func URLs(err error) (safe error) {
 		return &redactedError{text: text, err: err}
 	}
 	return err
+}
+
+// Panic returns the text of a panic's value, with its URLs cut as by [Text].
+func Panic(value any) string {
+	err, ok := value.(error)
+	if !ok {
+		err = fmt.Errorf("%v", value)
+	}
+	return fmt.Sprint(URLs(err)) // fmt survives an Error method that panics
 }
 
 type redactedError struct {
