@@ -150,14 +150,21 @@ func (r *run) launch(tasks []func(context.Context) error) {
 		r.working.spawn(name, after(t.started, in.Work))
 		if source := r.cfg.Consumers[i].Source; source != nil {
 			start := control.Start{Consumer: in.Consumer(), Places: &r.places}
+			var isChecked atomic.Bool
 			if control.HasStartCheck(source) {
-				start.Checked = sync.OnceFunc(func() { t.unchecked.Add(-1) })
+				start.Checked = sync.OnceFunc(func() {
+					isChecked.Store(true)
+					t.unchecked.Add(-1)
+				})
 			}
 			consume := func(ctx context.Context) error {
 				return control.Of[control.Inbox](in).Consume(control.WithStart(ctx, start), source)
 			}
 			r.intake.spawn("source of "+name, after(t.started, func(ctx context.Context) error {
 				err := r.retryIfLate(ctx, t, consume)
+				if !isChecked.Load() && time.Since(r.startedAt) < sourcePatience {
+					return err // Ready is still waiting for the sources
+				}
 				return r.outlastRefusal(ctx, in, err)
 			}))
 		}

@@ -113,13 +113,13 @@ func (r *run) retryIfLate(ctx context.Context, t *tenant, start func(context.Con
 	}
 }
 
-// outlastRefusal returns err, the result of a consumer's source, unless it is a refusal that has come after
-// [Service.Ready] stopped waiting for the sources. The service may have replaced a healthy one by then, so it
-// runs on without that source, and reports the refusal until ctx ends.
+// outlastRefusal handles the end of a source for which [Service.Ready] has stopped waiting. It returns err,
+// unless that is a refusal. The service may have replaced a healthy one by then, so it runs on without that
+// source, and reports the refusal until ctx ends.
 //
 // It does not try again: a second copy of a service would then take its group during a restart of the first.
 func (r *run) outlastRefusal(ctx context.Context, in *inbox.Inbox, err error) error {
-	if !control.IsRefusal(err) || time.Since(r.startedAt) < sourcePatience {
+	if !control.IsRefusal(err) {
 		return err
 	}
 	defer control.Of[control.Inbox](in).AlarmRefused(err)()

@@ -42,7 +42,7 @@ func WithStart(ctx context.Context, s Start) context.Context {
 	return context.WithValue(ctx, startKey{}, s)
 }
 
-// EndStartCheck tells the service that a source has passed its start check, or has given it up.
+// EndStartCheck tells the service that a source has passed its start check, or has postponed it for an outage.
 func EndStartCheck(ctx context.Context) {
 	if s, _ := ctx.Value(startKey{}).(Start); s.Checked != nil {
 		s.Checked()

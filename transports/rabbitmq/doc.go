@@ -191,8 +191,8 @@
 // # Queues that drop messages
 //
 // The source inspects its queue at startup. Run refuses a temporary queue: one that is exclusive,
-// auto-delete or not durable. If the source finds one only later, as after an outage of the broker, it
-// logs an error and consumes the queue.
+// auto-delete or not durable. If the broker is unavailable at the start, that refusal comes when it returns.
+// If a queue is replaced by a temporary one while the source runs, it logs an error and consumes the queue.
 //
 // Without a dead letter exchange, a TTL, length limit or delivery limit discards messages. A queue
 // with x-expires loses its messages too. The source warns of these.

@@ -22,16 +22,17 @@ func TestSource_RefusesTemporaryQueue(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
-		name                           string
-		durable, autoDelete, exclusive bool
-		ordered, firstNodeDown         bool
-		want                           string
+		name                                 string
+		durable, autoDelete, exclusive       bool
+		ordered, firstDialFails, hasTwoNodes bool
+		want                                 string
 	}{
 		{name: "NotDurable", want: "it is not durable"},
 		{name: "AutoDelete", durable: true, autoDelete: true, want: "it is auto-delete"},
 		{name: "Exclusive", durable: true, exclusive: true, want: "it is exclusive"},
 		{name: "OrderedSource", ordered: true, want: "it is not durable"},
-		{name: "FirstNodeDown", firstNodeDown: true, want: "it is not durable"},
+		{name: "FirstNodeDown", firstDialFails: true, hasTwoNodes: true, want: "it is not durable"},
+		{name: "AfterAnOutage", firstDialFails: true, want: "it is not durable"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -50,9 +51,11 @@ func TestSource_RefusesTemporaryQueue(t *testing.T) {
 				_, err := ch.QueueDeclare(queue, tt.durable, tt.autoDelete, tt.exclusive, false, nil)
 				return err
 			}
-			if tt.firstNodeDown {
-				var dials atomic.Int64
+			if tt.hasTwoNodes {
 				config.URL = config.URL + "," + config.URL
+			}
+			if tt.firstDialFails {
+				var dials atomic.Int64
 				config.Dial = dialUnless(func() bool { return dials.Add(1)%2 == 1 })
 			}
 			source := rabbitmq.NewSource(config)
@@ -94,24 +97,6 @@ func TestSource_TemporaryQueueAfterTheStart(t *testing.T) {
 	testkit.Await(t, "the second Run", func() bool { return len(ended) > 0 || r.source.Stats().State == rabbitmq.Consuming })
 	cancel()
 	require.NoError(t, <-ended)
-}
-
-// The broker is down when the service starts. Its return must not end a process that already serves.
-func TestSource_TemporaryQueueAfterAnOutage(t *testing.T) {
-	t.Parallel()
-
-	b, log := setup(t), &logBuffer{}
-	b.redeclare(t, true, false, nil)
-	b.publish(t, text("a"))
-	var dials atomic.Int64
-	config := b.sourceConfig()
-	config.Logger, config.Dial = log.logger(), dialUnless(func() bool { return dials.Add(1) == 1 })
-
-	r := run(t, config, transporttest.SinkConfig{})
-
-	r.next(t, "a").Settled()
-	r.stop(t)
-	require.Len(t, log.Lines(temporaryQueue), 1)
 }
 
 func dialUnless(isDown func() bool) rabbitmq.DialFunc {
