@@ -30,8 +30,8 @@ type orderPaid struct {
 //
 // Each event carries a full snapshot of its payment, and events arrive in any
 // order. The version guard marks outdated events as superseded, so a refunded
-// payment never becomes paid again. It is optional, so that an event without a
-// readable payment reaches its handler, which refuses it at once.
+// payment never becomes paid again. It is optional, because the events of -input
+// may lack a time or a payment's ID. If your provider always sends both, remove Optional.
 func newHandler(schemaName string, events outbox.Writer, fallback handler.Func) handler.Func {
 	timers := inbox.NewTimers(schemaName, expiry)
 	newest := dedup.NewStore(schemaName).VersionGuard(dedup.GuardConfig{Kind: "payment", Entity: paymentOf, Version: dedup.ByTime, Optional: true})

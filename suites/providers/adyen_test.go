@@ -139,7 +139,7 @@ func TestAdyenPlatform_OpensTheRowsOfSchema18(t *testing.T) {
 			_, err := db.Pool.Exec(t.Context(), string(rows))
 			require.NoError(t, err)
 			var effects testkit.Log
-			h := dedup.NewStore(db.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind})(func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
+			h := dedup.NewStore(db.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true})(func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
 				_, err := io.WriteString(&effects, msg.Type+"/"+string(msg.Key)+"\n")
 				return err
 			})

@@ -40,7 +40,7 @@ func newGuarded(t *testing.T) guarded {
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `CREATE TABLE effects (message text)`)
 	require.NoError(t, err)
-	h := dedup.NewStore(db.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Version: dedup.ByTime})(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	h := dedup.NewStore(db.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Version: dedup.ByTime, Optional: true})(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		_, err := tx.Exec(ctx, `INSERT INTO effects VALUES ($1)`, msg.ID)
 		return err
 	})
