@@ -51,8 +51,8 @@ type Event struct {
 	Type string
 
 	// Version is the aggregate's sequence number, assigned by the writer. It is
-	// sent as the message-version header. Zero means none, and a consumer's version guard lets such
-	// an event pass. To count from 0, add that header with the value "0" to Headers.
+	// sent as the message-version header. Zero means none, and such an event fails in a consumer's
+	// version guard. To count from 0, add that header with the value "0" to Headers.
 	Version int64
 
 	// Payload is the body. Nil is a tombstone on Kafka, else the same as empty.

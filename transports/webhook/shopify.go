@@ -22,7 +22,8 @@ import (
 //
 // A topic that describes one change has no key, such as orders/edited, returns/update and those of
 // fulfillment orders. With a key, a version guard could skip such an event, which no later event replaces.
-// If you use no guard, [Config.Key] can order them.
+// Without one it fails in a guard, so keep its route outside the guard, or set dedup.GuardConfig.Optional.
+// If you use no guard, [Config.Key] can order such events.
 //
 // Compared between deliveries: all of the body.
 //
