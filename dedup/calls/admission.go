@@ -261,8 +261,9 @@ func (a *admission) reachedWork() bool {
 }
 
 // sentOnlyReads reports whether each request so far is certainly no write, because httpbreaker has seen it.
+// A GET with an unknown outcome counts as a write, unless a key protects it.
 func (a *admission) sentOnlyReads() bool {
-	return !a.call.Log.HasWrite() && !a.reachedWork() && a.wire.counts().all <= a.call.Log.Reads()
+	return !a.call.Log.HasWrite() && !a.hasOpenRead() && !a.reachedWork() && a.wire.counts().all <= a.call.Log.Reads()
 }
 
 // sentOnlyOne reports whether the function's latest request is known to be its only one.

@@ -98,6 +98,8 @@ func (t *try) sentNothing(err error) bool {
 		return false
 	case errors.Is(err, request.ErrHeld): // a limit often holds a request back, so the ledger takes no risk
 		return a.sentOnlyReads()
+	case a.hasOpenRead(): // only the user's function can know that this GET was a lookup
+		return errors.As(err, new(*notSentError)) && !a.call.Log.HasWrite()
 	case a.call.HasKey && t.onlyPrepared():
 		return true
 	default:
@@ -130,7 +132,8 @@ func (t *try) followsEffect(err error) bool {
 func (t *try) rejectedByRateLimit(err error) bool {
 	limited := request.Status(err) == statusTooManyRequests || request.IsRateLimited(err)
 	contradicted := request.IsStoredReply(err) || errors.Is(err, handler.ErrCallUnknown)
-	return t.opts.RateLimitMeansNotDone && limited && t.admission.sentOnlyOne() && !contradicted
+	isOnlyOne := t.admission.sentOnlyOne() && !request.IsHarmless(err) // sentOnlyOne does not count a harmless request
+	return t.opts.RateLimitMeansNotDone && limited && isOnlyOne && !contradicted
 }
 
 // resent reports whether the caller's HTTP client may have repeated the request within this attempt. Without

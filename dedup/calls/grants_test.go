@@ -32,6 +32,7 @@ func TestGrants(t *testing.T) {
 	var grants strings.Builder
 	require.NoError(t, schema.Grants(&grants, b.Schema, schema.Application, role))
 	b.exec(t, grants.String())
+	b.exec(t, `REVOKE ALL ON `+b.Schema+`.rates FROM `+role) // only MaxRate needs that table
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	defer pool.Close()

@@ -168,3 +168,39 @@ func TestDo_LoginInsideTheCallIsDown(t *testing.T) {
 		}
 	}
 }
+
+// A GET books a parcel, and its response is lost. The function retries, and fails at the login, before the ledger is
+// asked to admit that retry. That error says nothing about the first GET, so the call must not be repeated.
+func TestLogin_FailsAfterALostGET(t *testing.T) {
+	t.Parallel()
+
+	for _, way := range []string{"Login", "InsideTheCall"} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+
+			c := newCarrier(t)
+			c.script = []int{loseResponse}
+			transport := c.transport(t, httpbreaker.Config{
+				TokenHosts: []string{c.url},
+				Login: func(ctx context.Context, _ string) (httpbreaker.Token, error) {
+					_, err := c.credentials().Token(ctx)
+					return &oauth2.Token{}, err // is never valid, so each request logs in
+				},
+			})
+			send := c.sender(transport.Client(), "GET /book", false)
+			c.consume(t, c.booking(func(ctx context.Context, key string, p parcel) ([]byte, error) {
+				if result, err := send(ctx, key, p); err == nil {
+					return result, nil
+				}
+				c.with(func() { c.failingLogins = 2 }) // x/oauth2 tries two styles of authentication
+				if way == "InsideTheCall" {
+					_, err := c.credentials().Token(context.WithValue(ctx, oauth2.HTTPClient, transport.Client()))
+					return nil, err
+				}
+				return send(ctx, key, p)
+			}, noKeys()), inbox.Config{})
+
+			require.Equal(t, tally{Letters: 1, Unknown: 1}, c.play(t, 1))
+		})
+	}
+}

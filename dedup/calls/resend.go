@@ -29,6 +29,11 @@ func (a *admission) hasUncertainRead() bool {
 	return a.call.Log.HasUncertain(request.Read) || a.wire.counts().readAwaitsAnswer && !a.call.Log.InExchange()
 }
 
+// hasOpenRead reports whether a GET of httpbreaker has an unknown outcome, and no key protects its repeat.
+func (a *admission) hasOpenRead() bool {
+	return a.call.SendsOnce && a.call.Log.HasUncertain(request.Read)
+}
+
 // checkResend returns an error if the next request must not be sent, and then stops the function. It is
 // called with mu held.
 func (a *admission) checkResend(next request.Effect) error {
