@@ -85,7 +85,7 @@ func (x *exchange) begin(timeout time.Duration) *http.Request {
 	})
 	c := request.CallOf(traced)
 	if c != nil && (x.login != nil || x.effect == request.Harmless) {
-		traced, x.forget = c.Watch(traced)
+		traced, x.forget = c.Watch(traced, x.effect)
 	}
 	out := x.outgoing.WithContext(traced)
 	if out.Body != nil && out.Body != http.NoBody && out.GetBody == nil {

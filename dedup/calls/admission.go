@@ -272,11 +272,14 @@ func (a *admission) sentOnlyOne() bool {
 }
 
 // Watch implements [request.Admission].
-func (a *admission) Watch(ctx context.Context) (context.Context, func()) {
+func (a *admission) Watch(ctx context.Context, effect request.Effect) (context.Context, func()) {
 	own := &wire{key: a.wire.key}
 	trace := &httptrace.ClientTrace{WroteHeaderField: own.noteHeader, WroteHeaders: func() { own.endRequest() }}
 	return httptrace.WithClientTrace(ctx, trace), func() {
 		seen := own.counts()
+		if seen.all > 1 && effect != request.Harmless {
+			return
+		}
 		a.wire.forget(seen)
 		a.call.Log.ForgetWritten(seen.writes)
 	}

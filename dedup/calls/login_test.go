@@ -204,3 +204,33 @@ func TestLogin_FailsAfterALostGET(t *testing.T) {
 		})
 	}
 }
+
+// retryingBase is a base transport that sends a request again after an error. It calls between before that.
+type retryingBase struct {
+	http.Transport
+
+	between func()
+}
+
+func (b *retryingBase) RoundTrip(req *http.Request) (*http.Response, error) {
+	if resp, err := b.Transport.RoundTrip(req); err == nil {
+		return resp, nil
+	}
+	b.between()
+	again := req.Clone(req.Context())
+	again.Body, _ = req.GetBody()
+	return b.Transport.RoundTrip(again)
+}
+
+// A booking loses its response, and the retry of a custom base transport gets a 401. That says nothing about the
+// booking. So if the provider then refuses the resend, the call is unknown, and no replay gets a new key.
+func TestLogin_401AfterARetryOfTheBase(t *testing.T) {
+	t.Parallel()
+
+	c := newCarrier(t)
+	c.script = []int{loseResponse, http.StatusUnprocessableEntity}
+	base := &retryingBase{between: func() { c.with(func() { c.revoked = c.logins }) }}
+	c.consume(t, c.booking(c.sender(c.loggedIn(t, httpbreaker.Config{Base: base}).Client(), "POST /book", true), calls.Options{KeyTTL: hour}), inbox.Config{})
+
+	require.Equal(t, tally{Letters: 1, Unknown: 1}, c.play(t, 1))
+}

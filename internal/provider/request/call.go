@@ -33,7 +33,9 @@ type Admission interface {
 
 	// Watch returns the context with which to send one request. If that request has certainly had no effect,
 	// call forget after it has ended. The ledger then judges the call as if the request had not been written.
-	Watch(ctx context.Context) (_ context.Context, forget func())
+	// If the base transport has resent a request that is not [Harmless], forget does nothing, because the last
+	// response says nothing about the earlier requests.
+	Watch(ctx context.Context, effect Effect) (_ context.Context, forget func())
 
 	// NoteRateLimit records that the host has answered with a rate limit.
 	NoteRateLimit(limit RateLimit)
