@@ -20,6 +20,7 @@ type Optional struct {
 
 // StepIf is [Step] for a call that can become unnecessary, as when its order is cancelled. needed runs before
 // each attempt, within [Options.Timeout]. If it returns false, the call is left out. It must have no effect.
+// Once it has returned false it must stay false, or a duplicate of the message could still make the call.
 //
 // Once a request may have taken effect, the ledger finishes the call without asking needed. So after a 503, a
 // cancelled order can still be charged. An order can also be cancelled just after needed has run. If
