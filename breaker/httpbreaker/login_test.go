@@ -123,11 +123,13 @@ func TestLogin_KeepsTheToken(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		g := &gatekeeper{}
-		transport := g.transport(httpbreaker.Config{MaxBreakers: 1, TokenHosts: []string{"a.invalid", "b.invalid", "c.invalid"},
+		transport := g.transport(httpbreaker.Config{
+			MaxBreakers: 1, TokenHosts: []string{"a.invalid", "b.invalid", "c.invalid"},
 			Login: func(ctx context.Context, name string) (httpbreaker.Token, error) {
 				time.Sleep(time.Second)
 				return g.login(ctx, name)
-			}})
+			},
+		})
 		transport.Breaker("a.invalid")
 		var requests sync.WaitGroup
 		for range 3 {
