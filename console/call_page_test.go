@@ -193,3 +193,29 @@ func TestCallPage_AfterADecision(t *testing.T) {
 
 	resent.says(http.StatusOK, "The call was sent again afterwards", "First sent with this key", "has had 2 keys").omits("did not carry it out")
 }
+
+// A relay with Done: Delete deletes a retried event as soon as it has published it.
+func TestEventPage_PublishedAndDeleted(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	event := "event?id=" + b.Quarantine(t, "order-1", "too large")
+	ann := b.visit(t, "ann")
+	ann.get(event).press("Retry 1 event").says(http.StatusOK)
+
+	b.Exec(t, `DELETE FROM outbox`)
+
+	ann.get(event).says(http.StatusOK, "The event was published", "ann retried the event")
+}
+
+// The payload of a letter is deleted before its discard, so no page may promise a reopening.
+func TestDiscardJob_OfRedactedLetters(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.KillOrders(t, 1, 2)
+	b.Exec(t, `UPDATE dead_letters SET payload = NULL, redacted_at = now() WHERE id = 1`)
+
+	b.visit(t, "ann").cause().says(http.StatusOK, "cannot be reopened. (1 message)").
+		press("Discard 2", "confirm", "2").await("2 messages discarded").omits("reopen each")
+}

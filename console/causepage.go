@@ -6,14 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
-	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/letterindex"
 )
@@ -27,9 +22,6 @@ const (
 
 	// maxSamples is the number of letters on the page of a cause.
 	maxSamples = 10
-
-	// maxChecked is the number of letters of a cause in which its page looks for timers.
-	maxChecked = 1000
 )
 
 // causeView is the page of one [cause], a group of similar dead letters. Cause is nil if none of them is still open.
@@ -41,10 +33,6 @@ type causeView struct {
 	// OtherTypes lists the other types that have dead letters in the same
 	// consumer.
 	OtherTypes []string
-
-	// DropWarnings has the distinct warnings for a discard, and Checked counts the letters that were read for them.
-	DropWarnings []string
-	Checked      int64
 
 	Letters []dlq.Letter
 	Behind  map[int64]int64 // by letter id: the later messages of its key that wait for it
@@ -58,6 +46,18 @@ type causeView struct {
 type offer struct {
 	*frame
 	dlqjobs.Selection
+	Review actions.Review
+}
+
+// readOffer returns the open letters that match a filter, with their warnings.
+func (h *Handler) readOffer(ctx context.Context, f *frame, filter dlq.Filter) (o offer, err error) {
+	o.frame = f
+	o.Selection, err = h.repair.Select(ctx, h.pool, filter)
+	if err != nil {
+		return o, err
+	}
+	o.Review, err = h.actions.ReviewSelection(ctx, h.pool, o.Selection)
+	return o, err
 }
 
 // speed is one choice for the rate of a replay.
@@ -116,13 +116,13 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 	if err := h.addFacts(ctx, &v); err != nil {
 		return err
 	}
-	v.All.Selection, err = h.repair.Select(ctx, h.pool, f)
+	v.All, err = h.readOffer(ctx, r.frame, f)
 	if err != nil {
 		return err
 	}
 	v.Cause.Count = v.All.Count // messages may have died since the first read
 	f.Limit = tryFirst
-	v.Try.Selection, err = h.repair.Select(ctx, h.pool, f)
+	v.Try, err = h.readOffer(ctx, r.frame, f)
 	if err != nil {
 		return err
 	}
@@ -151,9 +151,6 @@ func (h *Handler) addFacts(ctx context.Context, v *causeView) (err error) {
 	}
 	// choices sorts and shortens the list, and drops repeated and empty values. No value is preselected here.
 	v.OtherTypes = choices(v.OtherTypes, "")
-	if err := h.addDropWarnings(ctx, v); err != nil {
-		return err
-	}
 	v.Letters, err = h.letters.List(ctx, h.pool, dlq.Filter{Group: c.ID, OldestFirst: true, Limit: maxSamples})
 	if err != nil {
 		return err
@@ -163,21 +160,5 @@ func (h *Handler) addFacts(ctx context.Context, v *causeView) (err error) {
 		ids[i] = v.Letters[i].ID
 	}
 	v.Behind, err = h.letters.Behind(ctx, h.pool, ids...)
-	return err
-}
-
-// addDropWarnings looks for timers among the oldest letters of v.Cause. It reads only their ids, because a
-// letter's key, type and errors can be large.
-func (h *Handler) addDropWarnings(ctx context.Context, v *causeView) error {
-	letters, err := h.letters.IDs(ctx, h.pool, dlq.Filter{Group: v.Cause.ID, OldestFirst: true, Limit: maxChecked})
-	if err != nil {
-		return err
-	}
-	timers, err := pgscan.All(ctx, h.pool, pgx.RowTo[string], h.sql("dead_timers"), letters, producers.Timer)
-	for _, id := range timers {
-		timer := &handler.Message{ID: id, Origin: handler.Origin{Transport: producers.Timer}}
-		v.DropWarnings = append(v.DropWarnings, actions.DropWarning(v.Cause.Consumer, timer))
-	}
-	v.Checked, v.DropWarnings = int64(len(letters)), choices(v.DropWarnings, "")
 	return err
 }

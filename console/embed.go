@@ -24,7 +24,9 @@ func parsePages() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"name": isolated, "quoted": quoted, "clip": clip, "number": number, "count": count, "pick": pick, "span": span, "link": link,
 		"reason": reasonText, "headline": headline, "version": versionOf, "uuid": uuidText, "timerName": producers.TimerName,
-		"dropWarning": actions.DropWarning, "callLink": callLink, "eventLink": eventLink,
+		"callLink": callLink, "eventLink": eventLink,
+		"beforeResolve": actions.BeforeResolve, "beforeRetryEvent": actions.BeforeRetryEvents,
+		"beforeDiscardEvent": actions.BeforeDiscardEvents, "beforeRunGroup": actions.BeforeRunGroup, "beforeRetire": actions.BeforeRetire,
 	}).ParseFS(templates, "templates/*.html"))
 }
 

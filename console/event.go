@@ -15,7 +15,7 @@ import (
 // eventView is the page of one event of the outbox, in any state. It shows no payload and no headers.
 type eventView struct {
 	*frame
-	Event *outboxstore.Record
+	Event *outboxstore.Record // nil if it was retried, published and deleted
 
 	// Behind counts the events that wait behind a quarantined event. With Partial, it is a lower bound.
 	Behind  int64
@@ -31,16 +31,20 @@ func (h *Handler) eventPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return invalid("The address does not name an event.")
 	}
-	event, err := h.outbox.Load(ctx, h.pool, id.String())
-	if errors.Is(err, outboxstore.ErrNotFound) {
-		return &problem{Status: http.StatusNotFound, Title: "There is no such event", Text: "It never existed, or it was archived or purged."}
-	} else if err != nil {
-		return err
-	}
+	event, loadErr := h.outbox.Load(ctx, h.pool, id.String())
 	v := eventView{frame: r.frame, Event: event, Partial: r.Snapshot == nil || r.Snapshot.Outbox.Total.Pending > maxBehind}
-	v.Decided, err = h.lastDecision(ctx, subject{event: event.ID})
-	if err != nil {
+	v.Decided, err = h.lastDecision(ctx, subject{event: id.String()})
+	switch gone := errors.Is(loadErr, outboxstore.ErrNotFound); {
+	case err != nil:
 		return err
+	case gone && v.Decided != nil && v.Decided.Action == audit.RetryEvent:
+		// Only published and discarded events are deleted, and a discard would be the last decision.
+		v.Event, r.Refresh = nil, 0
+		return r.show("event", v)
+	case gone:
+		return &problem{Status: http.StatusNotFound, Title: "There is no such event", Text: "It was published or discarded, and then deleted. Or it never existed."}
+	case loadErr != nil:
+		return loadErr
 	}
 	if event.State == outboxstore.StateQuarantined {
 		r.Refresh = 0 // the forms must stay those of the failure that the operator has read

@@ -44,7 +44,7 @@ func TestPages_NameAHaltedConsumer(t *testing.T) {
 			for _, path := range []string{"", "consumer?name=shipping", "accounts", "account?consumer=shipping&name=acct_7", "waiting", "message?letter=1", "pause?consumer=shipping"} {
 				pages = append(pages, ann.get(path))
 			}
-			pages = append(pages, ann.get("waiting").press("Run 1 now"), ann.cause().press("Replay all"), ann.get("message?letter=1"))
+			pages = append(pages, ann.get("waiting").press("Run 1 now"), ann.cause().press("Replay all", "confirm", "1"), ann.get("message?letter=1"))
 
 			for _, p := range pages {
 				if tt.want == "" {

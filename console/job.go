@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
 )
@@ -106,6 +107,9 @@ type jobView struct {
 
 	// Rest has the letters of Cause that are still open. It is empty unless this job is a successful try.
 	Rest offer
+
+	// Caution has the warnings for the letters that are still open.
+	Caution actions.Caution
 }
 
 // place is a [dlqjobs.Place] with the id of its cause, if its letters are open.
@@ -165,6 +169,12 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	if err := errors.Join(h.addPlaces(ctx, &v), h.addJobCause(ctx, &v)); err != nil {
 		return err
 	}
+	if v.CanContinue() || v.Cause != nil && v.Cause.MayRepeat() {
+		v.Caution, err = h.actions.BeforeResumeJob(ctx, h.pool, &v.Job.Job)
+		if err != nil {
+			return err
+		}
+	}
 	return r.show("job", v)
 }
 
@@ -207,7 +217,7 @@ func (h *Handler) addJobCause(ctx context.Context, v *jobView) error {
 	}
 	v.Cause = causes[0]
 	if tried := v.Cause.Tried; tried != nil && tried.ID == v.Job.ID {
-		v.Rest.Selection, err = h.repair.Select(ctx, h.pool, f)
+		v.Rest, err = h.readOffer(ctx, v.frame, f)
 		v.Cause.Count = v.Rest.Count // the two counts come from different reads, and the page must show only one
 	}
 	return err

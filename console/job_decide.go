@@ -35,6 +35,12 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	if cfg.Action == dlqjobs.Replay && selection.Retrying == "" {
+		review, err := h.actions.ReviewSelection(ctx, h.pool, selection)
+		if err := cmp.Or(err, r.checkConfirmed(review.Replay())); err != nil {
+			return err
+		}
+	}
 	job, err := h.repair.Start(ctx, h.pool, selection, cfg)
 	switch {
 	case errors.Is(err, dlqjobs.ErrInvalid):

@@ -53,7 +53,8 @@ func TestJob_TryOfMismatchesAdvisesNothing(t *testing.T) {
 	b.Work(t)
 	cause := b.visit(t, "ann").cause()
 
-	tried := cause.press("Replay 5").await("5 of 5 were handled")
+	cause.press("Replay 5").says(http.StatusBadRequest, "needs a confirmation")
+	tried := cause.press("Replay 5", "confirm", "1").await("5 of 5 were handled")
 
 	tried.omits("fixed", "Replay the other").says(http.StatusOK, "A replay may repeat an effect")
 	require.NotContains(t, cause.html+tried.html, `<button class="main"`)
@@ -64,13 +65,13 @@ func TestCause_DiscardWarnsOfTimers(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 1001)
+	b.plantLetters(t, 10_001)
 	ann := b.visit(t, "ann")
 	ann.cause().omits("its series ends")
 
 	b.Exec(t, `UPDATE dead_letters SET origin_transport = $1, message_text = 'renew#0123456789abcdef' WHERE id = 500`, producers.Timer)
 
-	ann.cause().says(http.StatusOK, "its series ends", "Only the oldest 1,000")
+	ann.cause().says(http.StatusOK, "its series ends", "Only the oldest 10,000")
 }
 
 // A replay begins while its consumer is paused or stopped, and the cause is not fixed. The job can be stopped

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
@@ -22,6 +24,9 @@ type letterPanel struct {
 	// Cause is the group of similar dead letters to which this one belongs. It is nil unless the letter is
 	// open.
 	Cause *cause
+
+	// Review has the warnings for the letter's actions.
+	Review actions.Review
 
 	// Refused has the message's calls to a provider that failed with an error body, the provider's reason.
 	Refused []callstore.Record
@@ -76,6 +81,10 @@ func (h *Handler) readPanel(ctx context.Context, f *frame, l *dlq.Letter) (*lett
 		p.Corrected = edit != nil
 		return p, err
 	}
+	p.Review, err = h.actions.ReviewLetters(ctx, h.pool, l.ID)
+	if err != nil {
+		return nil, err
+	}
 	if l.State == dlq.Discarded {
 		note, err := h.lastDecision(ctx, subject{message: l.MessageID, consumer: l.ConsumerID, letter: l.ID, only: audit.Note})
 		if note != nil && !note.At.Before(l.ResolvedAt) { // an older note belongs to an earlier discard
@@ -117,6 +126,12 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 	l, err = h.letterOf(ctx, r)
 	if err != nil {
 		return err
+	}
+	if r.value("do") != "discard" && r.value("seen") == versionOf(l) { // changeLetter refuses any other version
+		review, err := h.actions.ReviewLetters(ctx, h.pool, l.ID)
+		if err := cmp.Or(err, r.checkConfirmed(review.Replay())); err != nil {
+			return err
+		}
 	}
 	return h.changeLetter(ctx, r, l, decide)
 }

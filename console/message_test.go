@@ -64,7 +64,22 @@ func TestMessage_CallThatSucceedsLater(t *testing.T) {
 
 	b := setup(t)
 	b.LoseAnswer(t, 1)
-	b.Exec(t, `UPDATE calls SET state = $1, attempts = 2`, int(callstore.Done))
+	b.Exec(t, `UPDATE calls SET state = $1, attempts = 2, updated_at = now()`, int(callstore.Done))
 
-	b.visit(t, "ann").get("message?q=order-1").says(http.StatusOK, "began, and was done later, at")
+	p := b.visit(t, "ann").get("message?q=order-1")
+
+	require.Regexp(t, "began the call create-invoice.*gave up on.*the call create-invoice is done", textOf(p.html))
+}
+
+// A call succeeds, and its message is discarded. The history says so after the message's failure, and does
+// not call the outcome unknown.
+func TestMessage_CallOfADiscardedMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.FailAfterCall(t, 1)
+
+	p := b.visit(t, "ann").get("message?letter=1").press("Discard").omits("unknown outcome")
+
+	require.Regexp(t, "gave up on.*the call create-invoice was done, but its message ended", textOf(p.html))
 }

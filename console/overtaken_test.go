@@ -24,7 +24,7 @@ func TestOvertaken_Resume(t *testing.T) {
 
 			b := setup(t)
 			require.NoError(t, b.Inbox.Ready(t.Context()))
-			ann := b.visit(t, "ann").get("pause?consumer=shipping").press("Pause")
+			ann := b.visit(t, "ann").get("pause?consumer=shipping").press("Pause", "why", "deploy")
 			b.Exec(t, tt.before)
 
 			b.Overtake(t, `UPDATE consumers SET paused_at = now(), paused_by = 'ben'`, func() {

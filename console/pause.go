@@ -61,6 +61,9 @@ func (h *Handler) pauseConsumer(ctx context.Context, r *request) error {
 		return err
 	}
 	reason := strings.TrimSpace(r.value("why"))
+	if reason == "" {
+		return invalid("Go back and give a reason. The next operator reads it.")
+	}
 	if consumerpause.CheckReason(reason) != nil {
 		return invalid("A reason must be text of at most " + number(consumerpause.MaxReason) + " characters.")
 	}

@@ -50,7 +50,7 @@ func TestPause_Refused(t *testing.T) {
 	viewer.get("pause?consumer=shipping").press("Pause").says(http.StatusForbidden, "You do not have permission to do this")
 	require.Zero(t, b.Count(t, pausedConsumers))
 
-	form.press("Pause")
+	form.press("Pause", "why", "deploy")
 	viewer.get("").follow("Show the pause").press("Resume").says(http.StatusForbidden, "You do not have permission to do this")
 	require.EqualValues(t, 1, b.Count(t, pausedConsumers))
 }
@@ -62,7 +62,7 @@ func TestPause_ResumedTwice(t *testing.T) {
 	const resumedAt = `SELECT (extract(epoch FROM resumed_at) * 1e6)::bigint FROM consumers`
 	b := setup(t)
 	require.NoError(t, b.Inbox.Ready(t.Context()))
-	paused := b.visit(t, "ann").get("pause?consumer=shipping").press("Pause")
+	paused := b.visit(t, "ann").get("pause?consumer=shipping").press("Pause", "why", "deploy")
 	paused.press("Resume").says(http.StatusOK, "It was last resumed at", "That resume delays the purge of its records until")
 	first := b.Count(t, resumedAt)
 

@@ -71,6 +71,10 @@ type payloadView struct {
 	// Seen is the version of the letter that Draft is based on.
 	Seen string
 
+	// Caution has the warnings for the edit. After a refusal, they include those about Draft.
+	Caution actions.Caution
+	review  actions.Review
+
 	// Refusal says why Draft was refused, or is nil.
 	Refusal *problem
 }
@@ -134,6 +138,11 @@ func (h *Handler) readPayload(ctx context.Context, r *request, l *dlq.Letter) (*
 	if v.Editable {
 		v.Draft = string(l.Message.Payload)
 	}
+	review, err := h.actions.ReviewLetters(ctx, h.pool, l.ID)
+	if err != nil {
+		return nil, err
+	}
+	v.review, v.Caution = review, review.BeforeEdit()
 	edits, err := h.repair.Edits(ctx, h.pool, l.ID)
 	for _, e := range edits {
 		v.Edits = append(v.Edits, edition{By: e.By, At: r.Second(e.At), Before: contentOf(e.Before), Hidden: e.Encoded || e.Redacted})
@@ -193,8 +202,12 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 			Text: "The message has failed again since you opened it. Compare your text with the current payload and error before you send it.",
 		})
 	}
+	review, err := h.actions.ReviewLetters(ctx, h.pool, l.ID)
+	if err != nil {
+		return err
+	}
 	// For an out-of-date page, a mistake in the draft does not matter: changeLetter refuses the edit.
-	if mistake := checkDraft(l.Message, draft); mistake != "" && r.value("seen") == versionOf(l) {
+	if mistake := checkDraft(r, l.Message, draft, review.Edit(l.Message, []byte(draft))); mistake != "" && r.value("seen") == versionOf(l) {
 		return h.editAgain(ctx, r, l, draft, &problem{Status: http.StatusBadRequest, Title: "Nothing changed: check the payload", Text: mistake})
 	}
 	return h.changeLetter(ctx, r, l, func(db inboxstore.DB) error { return h.repair.Edit(ctx, db, l.ID, []byte(draft), r.Access.Name) })
@@ -209,23 +222,19 @@ func (h *Handler) editAgain(ctx context.Context, r *request, l *dlq.Letter, draf
 	if err != nil {
 		return err
 	}
-	v.Draft, v.Refusal = draft, refusal
+	v.Draft, v.Refusal, v.Caution = draft, refusal, v.review.Edit(l.Message, []byte(draft))
 	return r.render(refusal.Status, "payload", v)
 }
 
 // checkDraft returns the reason why draft cannot replace the payload, or "".
-func checkDraft(msg *handler.Message, draft string) string {
+func checkDraft(r *request, msg *handler.Message, draft string, c actions.Caution) string {
 	switch {
 	case !isEditable(msg.Payload) || len(draft) > maxEditable:
 		return "This payload cannot be edited in a text field."
 	case draft == visible(string(msg.Payload)):
 		return "The payload is unchanged. To replay it as it is, go back to the message."
-	case draft == "":
-		return "The payload is empty."
-	case actions.IsJSON(msg):
-		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(draft), new(json.RawMessage))); ok {
-			return fmt.Sprintf("The payload is not valid JSON: %s, at byte %d.", syntax, syntax.Offset)
-		}
+	case c.Confirm && (r.value("confirm") == "" || r.value("warned") != c.Version()):
+		return "Read the warnings below. Correct the payload, or confirm it."
 	}
 	return ""
 }

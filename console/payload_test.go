@@ -151,6 +151,8 @@ func TestPayload_EditOfOtherFormats(t *testing.T) {
 		{"application/x-ndjson", lines, lines + "{}\n", http.StatusOK},
 		{"application/x-ndjson", "{}\n", lines, http.StatusOK},
 		{"application/json", lines, lines + "{}\n", http.StatusOK},
+		{"application/json", "{\"a\": 1}\n{\"a\": \n", lines, http.StatusOK},
+		{"application/json", "{}", lines, http.StatusBadRequest},
 		{"text/plain", "12345", "12345-A", http.StatusOK},
 		{"", "12345", "012345", http.StatusOK},
 		{"", "[1]", "[1", http.StatusBadRequest},
@@ -165,4 +167,16 @@ func TestPayload_EditOfOtherFormats(t *testing.T) {
 
 		require.Equal(t, tt.want, p.status, tt)
 	}
+}
+
+// A confirmation covers the warnings that the operator has seen. A mistake in the new payload needs its own.
+func TestPayload_ConfirmationCoversOnlyItsWarnings(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.FailAfterCall(t, 1)
+	const label = "Replay 1 corrected"
+
+	b.visit(t, "ann").payload().press(label, "payload", "{7", "confirm", "1").says(http.StatusBadRequest, "is already done", "not valid JSON").
+		press(label, "payload", "{7", "confirm", "1").says(http.StatusOK, "ann replayed it")
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/audit"
 )
@@ -29,6 +31,17 @@ func (p *problem) Error() string { return p.Title }
 
 func invalid(text string) *problem {
 	return &problem{Status: http.StatusBadRequest, Title: "Nothing changed: the input is not valid", Text: text}
+}
+
+// checkConfirmed refuses a form that lacks the confirmation which its action needs.
+func (r *request) checkConfirmed(c actions.Caution) error {
+	if c.Confirm && r.value("confirm") == "" {
+		return &problem{
+			Status: http.StatusBadRequest, Title: "Nothing changed: the action needs a confirmation",
+			Text: strings.Join(c.Warnings, " ") + " Go back, and confirm that you have checked this.",
+		}
+	}
+	return nil
 }
 
 // foreignForm refuses a form that may have come from another site.

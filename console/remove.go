@@ -3,8 +3,6 @@ package console
 import (
 	"context"
 
-	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 )
@@ -13,9 +11,7 @@ import (
 type removeView struct {
 	*frame
 	dlqjobs.Removal
-
-	// DropWarnings has the distinct warnings about the timers among the messages.
-	DropWarnings []string
+	Review actions.Review
 }
 
 // Consumer is the name of the messages' consumer.
@@ -37,10 +33,8 @@ func (h *Handler) removePage(ctx context.Context, r *request) error {
 	if v.Removal, err = h.repair.SelectRetrying(ctx, h.pool, consumer, group); err != nil {
 		return err
 	}
-	for _, id := range v.Timers {
-		timer := &handler.Message{ID: id, Origin: handler.Origin{Transport: producers.Timer}}
-		v.DropWarnings = append(v.DropWarnings, actions.DropWarning(v.Consumer(), timer))
+	if v.Review, err = h.actions.ReviewRemoval(ctx, h.pool, &v.Removal); err != nil {
+		return err
 	}
-	v.DropWarnings = choices(v.DropWarnings, "")
 	return r.show("remove", v)
 }

@@ -33,7 +33,7 @@ func (m *moment) Shape() string {
 	switch m.Kind {
 	case history.AttemptFailed, history.Dead, history.EventFailed, history.EventQuarantined:
 		return "bad"
-	case history.Stored:
+	case history.Stored, history.CallBegan:
 		return "wait"
 	case history.Called:
 		return callShape(m.Call().State)

@@ -79,6 +79,7 @@ func (h *Handler) timersPage(ctx context.Context, r *request) error {
 type timerView struct {
 	*frame
 	*inboxstore.Record
+	Review actions.Review
 }
 
 // Version changes when the timer is set again, or is made due. A form sends it back, so that an out-of-date
@@ -105,7 +106,7 @@ func (h *Handler) loadTimer(ctx context.Context, r *request) (*timerView, error)
 	if err := h.pool.QueryRow(ctx, h.sql("is_timer"), found.ConsumerID, dedup.MessageID(id)).Scan(&isListed); err != nil || !isListed {
 		return nil, cmp.Or(err, inboxstore.ErrNotFound)
 	}
-	return &timerView{r.frame, &found.Record}, nil
+	return &timerView{frame: r.frame, Record: &found.Record}, nil
 }
 
 func (h *Handler) timerPage(ctx context.Context, r *request) error {
@@ -119,6 +120,10 @@ func (h *Handler) timerPage(ctx context.Context, r *request) error {
 			Next: link("message", "q", r.value("id")),
 		}
 	case err != nil:
+		return err
+	}
+	v.Review, err = h.actions.ReviewStored(ctx, h.pool, *v.Record)
+	if err != nil {
 		return err
 	}
 	return r.show("timer", v)

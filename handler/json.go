@@ -77,7 +77,7 @@ func jsonDecoder[T any]() func(msg *Message, value *T) error {
 		}
 		payload := withoutBOM(msg.Payload)
 		if err := json.Unmarshal(payload, value); err != nil {
-			reason := whereJSONFails(err, into, int64(len(msg.Payload)-len(payload)))
+			reason := whereJSONFails(err, into, payload, int64(len(msg.Payload)-len(payload)))
 			if !json.Valid(payload) {
 				reason += formatAdvice(msg)
 			}
@@ -92,10 +92,12 @@ func jsonDecoder[T any]() func(msg *Message, value *T) error {
 
 // whereJSONFails describes err and its position. It avoids the text of err,
 // which may quote the payload.
-func whereJSONFails(err error, into reflect.Type, skipped int64) string {
+func whereJSONFails(err error, into reflect.Type, payload []byte, skipped int64) string {
 	var syntax *json.SyntaxError
 	var mistyped *json.UnmarshalTypeError
 	switch {
+	case errors.As(err, &syntax) && jsonfit.IsTooDeep(payload, syntax):
+		return fmt.Sprintf("nested too deeply at byte %d", skipped+syntax.Offset)
 	case errors.As(err, &syntax):
 		return fmt.Sprintf("not JSON at byte %d", skipped+syntax.Offset)
 	case errors.As(err, &mistyped):

@@ -93,6 +93,8 @@ func TestJSON_Undecodable(t *testing.T) {
 		want    string
 	}{
 		{name: "Empty", payload: "", want: "decode 0 bytes " + into + "not JSON at byte 0: the payload is empty; handle or skip empty payloads in a middleware"},
+		{name: "TooDeep", payload: strings.Repeat("[", 450_000) + strings.Repeat("]", 450_000), want: "decode 900000 bytes " + into + "nested too deeply at byte 10001"},
+		{name: "BracketsInText", payload: `"\"` + strings.Repeat("[", 20_000), want: "decode 20003 bytes " + into + "not JSON at byte 20003"},
 		{name: "Cut", payload: `{"id":4`, want: "decode 7 bytes " + into + "not JSON at byte 7"},
 		{name: "NotJSON", payload: `secret`, want: "decode 6 bytes " + into + "not JSON at byte 1"},
 		{name: "Trailing", payload: `{} secret`, want: "decode 9 bytes " + into + "not JSON at byte 4"},

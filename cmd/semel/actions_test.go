@@ -97,6 +97,7 @@ func actionsOfBoth(correctedFile string) []twoWays {
 		{"StopJob", stageJob, []string{"dlq stop 1"}, []form{{"job?id=1", "stop-job", "Stop", ""}}, []string{"stop_job"}},
 		{"ResumeJob", stageStoppedJob, []string{"dlq resume 1 -yes"}, []form{{"job?id=1", "continue-job", "Continue", ""}}, []string{"continue_job", "discard", "discard"}},
 		{"RunGroupNow", stageDelayed, []string{"inbox run-now -group GROUP -yes"}, []form{{"waiting", "run-now", "Run", ""}}, []string{"run_now: group GROUP"}},
+		{"RemoveGroup", stageDelayed, []string{"inbox remove -group GROUP -yes"}, []form{{"remove?consumer=shipping&cause=GROUP", "start-job", "Remove", "confirm=1"}}, []string{"discard"}},
 		{"RetryEvent", stageEvents, []string{"outbox retry -yes " + eventID(3)}, []form{{event, "decide-event", "Retry", ""}}, []string{"retry_event"}},
 		{"DiscardEvent", stageEvents, []string{"outbox discard -yes " + eventID(3)}, []form{{event, "decide-event", "Discard", ""}}, []string{"discard_event"}},
 		{"Pause", stageLetters, []string{"consumer pause shipping -why deploy -yes"}, []form{{"pause?consumer=shipping", "pause-consumer", "Pause", "why=deploy"}}, []string{"pause: deploy"}},
@@ -331,10 +332,16 @@ var (
 
 func (b *browser) submit(t *testing.T, f form) {
 	t.Helper()
-	var action, markup string
+	action, _, values := b.fill(t, f)
+	require.Equal(t, http.StatusOK, b.send(t, http.MethodPost, action, values), b.page)
+}
+
+// fill finds a form, and returns the values that it would send.
+func (b *browser) fill(t *testing.T, f form) (action, markup string, values url.Values) {
+	t.Helper()
 	testkit.Await(t, "the button "+f.button, func() bool { // a page shows a placeholder until its counts are read
 		if f.page != "" {
-			b.send(t, http.MethodGet, f.page, nil)
+			require.Equal(t, http.StatusOK, b.send(t, http.MethodGet, f.page, nil), b.page)
 		}
 		for _, match := range postForm.FindAllStringSubmatch(b.page, -1) {
 			markup, action = match[0], html.UnescapeString(match[1])
@@ -349,10 +356,10 @@ func (b *browser) submit(t *testing.T, f form) {
 	for _, field := range hiddenField.FindAllStringSubmatch(markup, -1) {
 		values.Set(field[1], html.UnescapeString(field[2]))
 	}
-	b.send(t, http.MethodPost, action, values)
+	return action, markup, values
 }
 
-func (b *browser) send(t *testing.T, method, address string, values url.Values) {
+func (b *browser) send(t *testing.T, method, address string, values url.Values) (status int) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, b.base+strings.TrimPrefix(address, "./"), strings.NewReader(values.Encode()))
 	require.NoError(t, err)
@@ -363,5 +370,5 @@ func (b *browser) send(t *testing.T, method, address string, values url.Values) 
 	require.NoError(t, err)
 	require.NoError(t, resp.Body.Close())
 	b.page = string(body)
-	require.Equal(t, http.StatusOK, resp.StatusCode, b.page)
+	return resp.StatusCode
 }

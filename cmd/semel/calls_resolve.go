@@ -196,7 +196,7 @@ func ofOneMessage(c *invocation, records []callstore.Record, id string) ([]calls
 // resolveCalls previews the calls and, with -yes, resolves them. It returns the changed calls, also with an error.
 func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store callstore.Store, confirmed *confirmation, r callstore.Resolution, records []callstore.Record) (resolved []callstore.Record, err error) {
 	p := proposal[chosenCall]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[chosenCall]string{}}
-	p.will, p.did = "mark as done", "marked as done"
+	p.will, p.did, p.caution = "mark as done", "marked as done", actions.BeforeResolve(r.Decision)
 	switch r.Decision {
 	case callstore.WasDone:
 		if r.Result != nil {

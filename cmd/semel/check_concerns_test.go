@@ -133,7 +133,7 @@ func TestConsumer_Retire(t *testing.T) {
 
 	preview := run("consumer", "retire", "shipping")
 	require.Equal(t, 1, preview.code)
-	require.Regexp(t, "^would retire \"shipping\".*\nno process will handle its 1 stored message", preview.stdout)
+	require.Regexp(t, "^would retire \"shipping\".*\nwarning: No process will handle its 1 stored message", preview.stdout)
 	require.Contains(t, run("consumer", "retire", "billing", "-yes").stderr, `no consumer "billing"`)
 	require.Equal(t, 2, run("check").code)
 

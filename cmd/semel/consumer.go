@@ -131,6 +131,9 @@ func consumerPause(c *invocation) runFunc {
 		if err := p.check(); err != nil {
 			return err
 		}
+		if *why != "" && strings.TrimSpace(*why) == "" {
+			return c.usage("-why: the reason has only spaces")
+		}
 		if err := consumerpause.CheckReason(*why); err != nil {
 			return c.usage("-why: %s", err)
 		}
@@ -311,9 +314,6 @@ func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by
 		return result
 	}
 	fmt.Fprintf(c.stdout, "%s %q: it is no longer expected to run, and is monitored again if it does\n", verb, name)
-	if stored > 0 {
-		fmt.Fprintf(c.stdout, "no process will handle its %s: see \"semel inbox list\"\n", display.Count(stored, "stored message"))
-		fmt.Fprintln(c.stdout, `once due, they are reported as an issue; to drop them, run "semel inbox remove -all -timers" with -consumer`)
-	}
+	printCaution(c, confirmed, actions.BeforeRetire(consumer.Stored.Total(), consumer.Stored.Scheduled))
 	return result
 }

@@ -47,8 +47,8 @@ type proposal[ID comparable] struct {
 	// skipped has one line for each chosen row that -yes would not change.
 	skipped []string
 
-	// warnings are printed after the rows of the preview. The map may be nil.
-	warnings dropWarnings
+	// caution is printed after the rows of the preview.
+	caution actions.Caution
 
 	// objects is the preview as JSON, and print prints it as text.
 	objects []output.Object
@@ -116,6 +116,9 @@ func applyEach[Row any](rows []Row, apply func(Row) error) (changed []Row, err e
 
 // preview shows the rows that -yes changes and, in a dry run, the others.
 func preview[ID comparable](c *invocation, f *confirmation, p proposal[ID]) error {
+	if f.asJSON {
+		printCaution(c, f, p.caution)
+	}
 	switch {
 	case f.asJSON && f.yes: // the report will be the only JSON value in the output
 		return nil
@@ -126,12 +129,30 @@ func preview[ID comparable](c *invocation, f *confirmation, p proposal[ID]) erro
 		if err := p.print(); err != nil {
 			return err
 		}
-		p.warnings.print(c.stdout)
+		printCaution(c, f, p.caution)
 	}
 	if len(p.skipped) > 0 && !f.yes {
 		fmt.Fprintf(c.stdout, "would leave unchanged:\n%s\n", display.Escape(strings.Join(p.skipped, "\n")))
 	}
 	return nil
+}
+
+// printCaution ends a preview with the action's warnings. With -json it writes them to standard error,
+// and with -yes as well only if they need a confirmation, so that a script's ordinary run stays silent.
+func printCaution(c *invocation, f *confirmation, caution actions.Caution) {
+	if f.asJSON && f.yes && !caution.Confirm {
+		return
+	}
+	w := c.stdout
+	if f.asJSON {
+		w = c.stderr
+	}
+	for _, warning := range caution.Warnings {
+		output.Wrap(w, "warning: ", warning)
+	}
+	if caution.Confirm && !f.yes && !f.asJSON {
+		fmt.Fprintln(w, "check this preview carefully: -yes confirms it")
+	}
 }
 
 // report prints the number of changed rows and the reason for each unchanged

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
@@ -96,6 +97,15 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 		if err := previewBulk(ctx, c.stdout, conn, letters, b, sel); err != nil {
 			return err
 		}
+		review, err := actions.NewStore(c.schema).ReviewSelection(ctx, conn, sel)
+		if err != nil {
+			return err
+		}
+		if b.Action == dlqjobs.Discard {
+			printCaution(c, b.confirmation, review.Drop())
+		} else {
+			printCaution(c, b.confirmation, review.Replay())
+		}
 		if !b.yes {
 			return errNotConfirmed
 		}
@@ -136,8 +146,7 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstor
 	if !b.asJSON {
 		limit = min(limit, bulkExamined)
 	}
-	warnings := dropWarnings{}
-	ids, redacted, first, err := examineLetters(ctx, conn, store, sel, int(limit), b.Action, warnings)
+	ids, redacted, first, err := examineLetters(ctx, conn, store, sel, int(limit), b.Action)
 	if err != nil {
 		return err
 	}
@@ -170,7 +179,6 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstor
 	if len(redacted) > 0 {
 		fmt.Fprintf(w, "%s leave %d unchanged: the payload was deleted\n", will, len(redacted))
 	}
-	warnings.print(w)
 	hint := "-drain"
 	if b.filter.Group == "" {
 		hint = "-group and -drain"
@@ -194,8 +202,8 @@ func countBehind(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, ids 
 
 // examineLetters reads up to limit letters of a selection, the oldest first, and returns their ids.
 // For a replay, redacted has the ids of those whose payload was deleted, because the replay will refuse them.
-// first has up to bulkShown of the other letters, for the preview's table. It also fills warnings.
-func examineLetters(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, sel dlqjobs.Selection, limit int, action dlqjobs.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
+// first has up to bulkShown of the other letters, for the preview's table.
+func examineLetters(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, sel dlqjobs.Selection, limit int, action dlqjobs.Action) (ids, redacted []int64, first []dlq.Letter, err error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
 	for len(ids) < limit {
@@ -207,11 +215,6 @@ func examineLetters(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, s
 		for l := range slices.Values(page) {
 			ids = append(ids, l.ID)
 			f.After = l.ID
-			if action == dlqjobs.Discard {
-				warnings.add(l.Consumer, l.Message)
-			} else {
-				warnings.addReplay(&l)
-			}
 			if action == dlqjobs.Replay && !l.RedactedAt.IsZero() {
 				redacted = append(redacted, l.ID)
 			} else if len(first) < bulkShown {

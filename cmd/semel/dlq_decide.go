@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -73,7 +74,7 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		}
 		return store.Replay(ctx, db, l.ID, r.By)
 	}
-	p := proposal[int64]{will: "replay", did: "queued for replay", warnings: dropWarnings{}}
+	p := proposal[int64]{will: "replay", did: "queued for replay"}
 	if reopen {
 		p.will, p.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
 		again = func(db inboxstore.DB, l *dlq.Letter) error { return store.Reopen(ctx, db, l.ID, r.By) }
@@ -84,14 +85,10 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		if reopen {
 			changes = l.State == dlq.Discarded
 		}
-		if !changes || !l.RedactedAt.IsZero() {
-			return false, err
-		}
-		p.warnings.addReplay(l)
-		return true, err
+		return changes && l.RedactedAt.IsZero(), err
 	}
 	begun := 0
-	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inboxstore.DB, l *dlq.Letter) error {
+	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, actions.Review.Replay, func(db inboxstore.DB, l *dlq.Letter) error {
 		err := again(db, l)
 		if err == nil {
 			begun++
@@ -121,6 +118,7 @@ func dlqDiscard(c *invocation) runFunc {
 		if r.Drain && (r.filter.Group == "" || r.filter.Limit != 0 || r.filter.Owner != "") {
 			return c.usage("-drain is for a whole cause: it needs -group, and excludes -limit and -owner")
 		}
+		r.Note = strings.TrimSpace(r.Note)
 		if err := audit.CheckNote(r.Note); err != nil {
 			return c.usage("-why: %s", err)
 		}
@@ -134,14 +132,8 @@ func dlqDiscard(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		p := proposal[int64]{will: "discard without handling", did: "discarded", warnings: dropWarnings{}}
-		applies := func(_ *pgx.Conn, l *dlq.Letter) (bool, error) {
-			if isUndecided(l) {
-				p.warnings.add(l.Consumer, l.Message)
-			}
-			return isUndecided(l), nil
-		}
-		return decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inboxstore.DB, l *dlq.Letter) error {
+		p := proposal[int64]{will: "discard without handling", did: "discarded"}
+		return decideLetters(ctx, c, ids, r.confirmation, p, ifUndecided, actions.Review.Drop, func(db inboxstore.DB, l *dlq.Letter) error {
 			return actions.NewStore(c.schema).Discard(ctx, db, l, r.By, r.Note)
 		})
 	}
@@ -172,7 +164,7 @@ func dlqAssign(c *invocation) runFunc {
 		if *owner == "" {
 			p.will, p.did = "remove the owner of", "unassigned"
 		}
-		return decideLetters(ctx, c, ids, confirmed, p, ifUndecided, func(db inboxstore.DB, l *dlq.Letter) error {
+		return decideLetters(ctx, c, ids, confirmed, p, ifUndecided, nil, func(db inboxstore.DB, l *dlq.Letter) error {
 			return actions.NewStore(c.schema).Assign(ctx, db, l.ID, *owner, name)
 		})
 	}
@@ -218,9 +210,11 @@ type letterAction func(db inboxstore.DB, l *dlq.Letter) error
 
 // decideLetters previews an action on dead letters and, with -yes, applies it.
 // An unknown id fails before any change. The caller gives p its texts, and decideLetters fills in the rest.
-func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, p proposal[int64], applies precondition, action letterAction) error {
+// caution is nil for an action without warnings.
+func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, p proposal[int64], applies precondition, caution func(actions.Review) actions.Caution, action letterAction) error {
 	return withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) error {
 		var letters []dlq.Letter
+		var changing []int64
 		for _, id := range ids {
 			l, err := store.Load(ctx, conn, id)
 			if err != nil {
@@ -235,12 +229,19 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 			o["would_change"] = changes
 			p.objects = append(p.objects, o)
 			if changes {
-				letters = append(letters, *l)
+				letters, changing = append(letters, *l), append(changing, id)
 				continue
 			}
 			why := cmp.Or(p.unchanged, whyNot(l)) // p.unchanged, if set, is the action's one reason for all letters
 			o.PutText("why", why)
 			p.skipped = append(p.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
+		}
+		if caution != nil && len(changing) > 0 {
+			review, err := actions.NewStore(c.schema).ReviewLetters(ctx, conn, changing...)
+			if err != nil {
+				return err
+			}
+			p.caution = caution(review)
 		}
 		p.noun, p.chosen, p.why = "dead letters", ids, map[int64]string{}
 		p.print = func() error { return printLetters(c.stdout, letters) }

@@ -45,14 +45,14 @@ func TestDLQ_EditWarns(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	const notJSON = "warning: the message is JSON, but the new payload is not valid JSON: see byte 6\n"
-	const notUTF8 = "warning: the new payload is JSON, but not UTF-8, so handler.JSON refuses it if it reads the invalid bytes: save the file as UTF-8\n"
+	const notJSON = "The message is JSON, but the new payload is not valid JSON: see byte 6."
+	const notUTF8 = "The new payload is JSON, but not UTF-8"
 	s := newShop(t)
 	s.send(t, handler.Dead, "a", "a1")
 	tests := []struct{ original, edited, warning string }{
 		{original: `{"id": 1}`, edited: `{"id": 2}`},
-		{original: `{"id": 1}`, edited: "", warning: "warning: the new payload is empty\n"},
-		{original: `plain`, edited: "\n", warning: "warning: the new payload is empty\n"},
+		{original: `{"id": 1}`, edited: "", warning: "The new payload is empty."},
+		{original: `plain`, edited: "\n", warning: "The new payload is empty."},
 		{original: `[1]`, edited: `{"id"}`, warning: notJSON},
 		{original: `{"id": 1,}`, edited: `{"id"}`, warning: notJSON},
 		{original: `{"id": 1}`, edited: "\ufeff" + `{"id": "Müller"}`},
@@ -60,6 +60,7 @@ func TestDLQ_EditWarns(t *testing.T) {
 		{original: `{"id": 1}`, edited: "{\"id\": \"M\xfcller\"}", warning: notUTF8},
 		{original: `<id>1</id>`, edited: `<id>2</id>`},
 		{original: "{}\n{}\n", edited: "{}\n{}\n{}\n"},
+		{original: "{}\n{\n", edited: "{}\n{}\n"},
 		{original: `12345`, edited: `12345-A`},
 		{original: `<id>1</id>`, edited: "<id>M\xfcller</id>"},
 	}
@@ -67,14 +68,18 @@ func TestDLQ_EditWarns(t *testing.T) {
 		s.exec(t, `UPDATE dead_letters SET payload = $1`, []byte(tt.original))
 		s.exec(t, `UPDATE inbox_messages SET payload = $1`, []byte(tt.original))
 
-		require.Equal(t, tt.warning+"semel: nothing was done: add -yes to do it\n", editFromInput(t, s, tt.edited).stderr, tt)
+		preview := unwrapped(editFromInput(t, s, tt.edited).stdout)
+
+		require.Contains(t, preview, tt.warning, tt)
+		require.Equal(t, tt.warning != "", strings.Contains(preview, "warning:"), tt)
 	}
 
 	s.exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state)
 		VALUES (consumer_id('shipping'), message_id('a1'), 'book', 'k', 2), (consumer_id('shipping'), message_id('a1'), 'mail', 'k', 3),
 			(consumer_id('billing'), message_id('a1'), 'charge', 'k', 2)`)
-	r := editFromInput(t, s, "<id>\x00</id>", "-yes")
+	r := editFromInput(t, s, "<id>\x00</id>", "-yes", "-json")
 	require.Zero(t, r.code, r.stderr)
-	require.Equal(t, "warning: call \"book\" is already done and is not repeated: the handler gets the new payload with the old result\n", r.stderr)
+	require.Contains(t, r.stderr, `warning: The call "book" is already done`)
+	require.Equal(t, 1, strings.Count(r.stderr, "warning:"))
 	require.Equal(t, "<id>\x00</id>", string(s.letter(t, 1).Message.Payload))
 }

@@ -98,6 +98,11 @@ func dlqResume(c *invocation) runFunc {
 					return err
 				}
 			}
+			caution, err := actions.NewStore(c.schema).BeforeResumeJob(ctx, conn, &job)
+			if err != nil {
+				return err
+			}
+			printCaution(c, confirmed, caution)
 			if !confirmed.yes {
 				return errNotConfirmed
 			}

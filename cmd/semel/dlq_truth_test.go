@@ -38,7 +38,7 @@ func TestDLQ_ReplayOfMismatchesWarns(t *testing.T) {
 	db := plantLetters(t, 2, "mismatch")
 
 	for _, command := range []string{"dlq replay 1", "dlq replay -consumer shipping -try 1"} {
-		require.Contains(t, transcript(t, db, command), "warning: a replay may process a message twice", command)
+		require.Contains(t, transcript(t, db, command), "warning: A replay may repeat an effect", command)
 	}
 	require.NotContains(t, mustRun(t, db, "dlq", "groups"), "dlq replay")
 }

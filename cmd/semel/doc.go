@@ -51,6 +51,7 @@
 // a group has a rate if it grows by more than one letter a minute, and got a new letter in the last minute.
 // Any other group is "recent" if one of its letters has failed in the last five minutes, and otherwise "quiet".
 //
+// A preview ends with the same warnings as the console's form. With -json they go to standard error.
 // "semel dlq edit" warns of an empty payload, of invalid JSON in a JSON message, and of a call that
 // the message has already completed, because a replay does not repeat that call with the new payload.
 // With -payload - it reads standard input. Without -yes, "semel dlq purge" counts the letters,

@@ -38,7 +38,7 @@ func TestPreviews_WarnOfASeries(t *testing.T) {
 		"dlq discard -consumer shipping":                 {named, run},
 		"dlq replay -consumer shipping":                  nil,
 		"inbox remove -consumer shipping semel.schedule": {clock},
-		"inbox remove -consumer shipping expire:7":       nil,
+		"inbox remove -consumer shipping expire:7":       {"id stays in use"},
 	} {
 		preview := s.semel(t, strings.Fields(command)...)
 		require.Contains(t, preview.stderr, "-yes", command)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
@@ -112,6 +113,7 @@ func runGroupNow(ctx context.Context, c *invocation, conn *pgx.Conn, f retrying.
 	case !confirmed.yes:
 		return cmp.Or(output.JSON(c.stdout, waitingObject(*g)), errNotConfirmed)
 	}
+	printCaution(c, confirmed, actions.BeforeRunGroup())
 	if !confirmed.yes {
 		return errNotConfirmed
 	}

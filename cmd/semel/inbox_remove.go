@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
@@ -53,6 +55,7 @@ func inboxRemove(c *invocation) runFunc {
 		case len(ids) > 0 && filtered:
 			return c.usage("name messages by their ids or choose them by flags, not both")
 		}
+		job.Note = strings.TrimSpace(job.Note)
 		if err := audit.CheckNote(job.Note); err != nil {
 			return c.usage("-why: %s", err)
 		}
@@ -82,6 +85,11 @@ func inboxRemove(c *invocation) runFunc {
 			if err := previewRemoval(c.stdout, records, confirmed); err != nil {
 				return err
 			}
+			review, err := actions.NewStore(c.schema).ReviewStored(ctx, conn, records...)
+			if err != nil {
+				return err
+			}
+			printCaution(c, confirmed, review.Drop())
 			if !confirmed.yes {
 				return errNotConfirmed
 			}
@@ -149,11 +157,6 @@ func previewRemoval(w io.Writer, records []inboxstore.Record, f *confirmation) e
 	if more := len(records) - bulkShown; more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}
-	warnings := dropWarnings{}
-	for i := range records {
-		warnings.add(records[i].Consumer, records[i].Message)
-	}
-	warnings.print(w)
 	return err
 }
 

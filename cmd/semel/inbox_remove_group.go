@@ -9,9 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 )
 
@@ -28,6 +27,11 @@ func removeGroup(ctx context.Context, c *invocation, conn *pgx.Conn, consumer, g
 	if err := previewGroupRemoval(c.stdout, &r, &cfg, confirmed); err != nil {
 		return err
 	}
+	review, err := actions.NewStore(c.schema).ReviewRemoval(ctx, conn, &r)
+	if err != nil {
+		return err
+	}
+	printCaution(c, confirmed, review.Drop())
 	if !confirmed.yes {
 		return errNotConfirmed
 	}
@@ -47,11 +51,6 @@ func previewGroupRemoval(w io.Writer, r *dlqjobs.Removal, cfg *dlqjobs.Config, c
 	fmt.Fprintf(w, "%s remove %s from the inbox, and keep each as a discarded dead letter:\n", willOrWould(confirmed.yes), display.Count(r.Count, "message"))
 	output.Line(w, "%s  %s  %s", r.Retrying, r.Filter.Consumer, r.Type)
 	output.Line(w, "  error  %s", cmp.Or(r.Pattern, "none: the messages were postponed"))
-	warnings := dropWarnings{}
-	for _, id := range r.Timers {
-		warnings.add(r.Filter.Consumer, &handler.Message{ID: id, Origin: handler.Origin{Transport: producers.Timer}})
-	}
-	warnings.print(w)
 	behind.print(w, cfg, confirmed, "-drain")
 	return nil
 }

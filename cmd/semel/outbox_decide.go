@@ -16,18 +16,18 @@ type eventAction func(s actions.Store, ctx context.Context, db inboxstore.DB, id
 
 func outboxRetry(c *invocation) runFunc {
 	p := proposal[string]{will: "retry immediately", did: "marked for retry", unchanged: "it is neither waiting nor quarantined"}
-	return decideEvents(c, p, actions.Store.RetryEvent)
+	return decideEvents(c, p, actions.BeforeRetryEvents, actions.Store.RetryEvent)
 }
 
 func outboxDiscard(c *invocation) runFunc {
 	p := proposal[string]{will: "discard without publishing", did: "discarded", unchanged: "it cannot be discarded"}
-	return decideEvents(c, p, actions.Store.DiscardEvent)
+	return decideEvents(c, p, actions.BeforeDiscardEvents, actions.Store.DiscardEvent)
 }
 
 // decideEvents declares the flags that semel outbox retry and discard share, and returns the function that
 // runs them. p has the command's texts; see [proposal]. The operator names events by their ids, or chooses
 // among the quarantined events, which the relay has stopped retrying.
-func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc {
+func decideEvents(c *invocation, p proposal[string], caution func(...outboxstore.Record) actions.Caution, action eventAction) runFunc {
 	c.needsDatabase()
 	p.noun = "events"
 	f, quarantined := declareEventFilter(c)
@@ -70,7 +70,7 @@ func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc
 					seen[records[i].ID] = &actions.Seen{Attempts: int64(records[i].Attempts)}
 				}
 			}
-			p.objects = eventObjects(records)
+			p.objects, p.caution = eventObjects(records), caution(records...)
 			p.print = func() error { return printEvents(c.stdout, records) }
 			p.apply = func(id string) error { return action(actions.NewStore(c.schema), ctx, conn, id, name, seen[id]) }
 			p.state = func(id string) (string, error) {

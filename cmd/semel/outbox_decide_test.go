@@ -27,7 +27,7 @@ func TestOutbox_Decide(t *testing.T) {
 	requireGolden(t, "outbox_retry.txt", normalize(r.stdout))
 	r = run("discard", eventID(1), eventID(3), "-json")
 	require.Equal(t, 1, r.code)
-	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
+	require.Equal(t, "warning: The discard of an event cannot be undone.\nsemel: nothing was done: add -yes to do it\n", r.stderr)
 	var shown []struct{ ID, State string }
 	require.NoError(t, json.Unmarshal([]byte(r.stdout), &shown))
 	require.Equal(t, []struct{ ID, State string }{{eventID(1), "pending"}, {eventID(3), "quarantined"}}, shown)

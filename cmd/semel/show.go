@@ -173,7 +173,7 @@ func printStory(w io.Writer, s *history.Story) {
 		if m.Mismatch {
 			printNames(w, "dedup id", m.ClaimedAs)
 		}
-		printSteps(w, m.Steps, m.Calls)
+		printSteps(w, m.Steps)
 		for _, l := range m.Letters {
 			printNames(w, "dead letter", fmt.Sprintf("%d is %s", l.ID, l.State), "owner", l.Owner, "decided by", l.DecidedBy, "deliveries", fmt.Sprint(l.Copies), "from", l.Origin)
 		}
@@ -184,7 +184,7 @@ func printStory(w io.Writer, s *history.Story) {
 	for _, e := range s.Events {
 		heading("event %s: %s", e.ID, eventState(&e))
 		printNames(w, "type", e.Type, "aggregate", e.AggregateType+" "+e.AggregateID, "correlation id", e.CorrelationID, "caused by", e.CausationID, "source", e.Source)
-		printSteps(w, e.Steps, nil)
+		printSteps(w, e.Steps)
 	}
 	for _, limit := range s.Limits {
 		heading("Note: %s", limit)
@@ -287,10 +287,10 @@ func eventState(e *history.Event) string {
 
 // printSteps prints a line for each step of a history. It spells out an error only if that differs from the
 // one before.
-func printSteps(w io.Writer, steps []history.Step, calls []history.Call) {
+func printSteps(w io.Writer, steps []history.Step) {
 	lastError := ""
 	for _, s := range steps {
-		text := stepText(s) + laterResultText(s, calls)
+		text := stepText(s)
 		if s.Process != "" {
 			text += cleanf(" in %s", s.Process)
 		}
@@ -313,22 +313,6 @@ func stepTime(s history.Step) string {
 	return output.Time(s.At)
 }
 
-// laterResultText adds the time of the result to a call that needed a retry or an operator. The call's step
-// is printed at the time of the first request. With only "done", a reader would think that this request
-// succeeded, and that the later attempts charged again.
-func laterResultText(s history.Step, calls []history.Call) string {
-	for _, c := range calls {
-		switch {
-		case s.Kind != history.Called || s.Detail != c.Step+": "+c.State:
-		case c.Decided:
-			return ", as an operator decided at " + output.Time(c.UpdatedAt)
-		case c.State == "done" && (c.Attempts > 1 || c.ResolvedBy != ""):
-			return " later, at " + output.Time(c.UpdatedAt)
-		}
-	}
-	return ""
-}
-
 func stepText(s history.Step) string {
 	switch s.Kind {
 	case history.Stored:
@@ -349,6 +333,8 @@ func stepText(s history.Step) string {
 			return "its id arrived again with different content, which was not processed (mismatch)"
 		}
 		return cleanf("arrived again (%s)", s.Detail)
+	case history.CallBegan:
+		return cleanf("call %s began", s.Detail)
 	case history.Called:
 		return cleanf("call %s", s.Detail)
 	case history.Handled:

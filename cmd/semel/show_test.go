@@ -55,7 +55,7 @@ func TestShow(t *testing.T) {
 
 	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET attempts = 2`)
 	require.NoError(t, err)
-	require.Regexp(t, `01:58:01Z +call send-receipt: done later, at 2026-03-01 01:58:02Z`, mustRun(t, operator, "show", "req-8f2c"))
+	require.Regexp(t, `(?s)01:58:01Z +call send-receipt began.*01:58:02Z +call send-receipt: done`, mustRun(t, operator, "show", "req-8f2c"))
 
 	unknown := semel(t, db.URL, "show", "-schema", db.Schema, "-json", "--", "-4711")
 	require.Equal(t, 1, unknown.code)

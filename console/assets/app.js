@@ -9,6 +9,10 @@ document.addEventListener('keydown', (e) => {
   $('[name=q]')?.focus();
 });
 
+// A page that answers a form has no address of its own. It takes another, so that Back does not ask to send the form again.
+const address = $('[data-address]')?.dataset.address;
+if (address) history.replaceState(null, '', address);
+
 // A second click would only be told that the first one was faster.
 let submittedAt = 0;
 document.addEventListener('submit', (e) => {

@@ -2,6 +2,8 @@
 // which also records its decision in the audit. The command and the console parse their input,
 // call that function, and show its result. So both write the same row.
 //
+// Before an action, both show its [Caution]: the warnings, and whether it needs a confirmation.
+//
 // Some actions belong to another package, most of them because users call them too. They have no
 // second function here. The lists below name every action, wherever it is.
 //

@@ -6,25 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
-
-// DropWarning returns a warning for an operator who is about to discard or remove a message, or "". Only a
-// timer needs one, because dropping it can also affect later timers or the runs of a schedule.
-func DropWarning(consumer string, msg *handler.Message) string {
-	switch name := producers.TimerName(msg.ID); {
-	case msg.Origin.Transport != producers.Timer: // only timers have further consequences
-	case name == producers.Clock: // the timer that starts the runs of a schedule
-		return "Dropping a schedule's timer also drops the record of its last period. If the schedule has a next run time, a process starts a new series, and no run covers the time before it."
-	case name != "":
-		return "A named timer that is dropped cannot set its next timer. If it recurs, its series ends until your program sets that name again."
-	case producers.IsRunID(consumer, msg.ID):
-		return "No later run of a schedule covers the period of a dropped run."
-	}
-	return ""
-}
 
 // RunTimer is [Store.RunNow] for a timer that an operator has seen. It returns [ErrUnchanged] if the timer
 // was set again since, or is no longer stored.

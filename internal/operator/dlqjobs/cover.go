@@ -44,8 +44,14 @@ type Removal struct {
 	// Behind counts the messages that wait behind the selected ones, to keep the order of their keys.
 	Behind int64
 
-	// Timers has the ids of the timers among the selected messages.
-	Timers []string
+	// Messages has the selected messages, oldest first.
+	Messages []Selected
+}
+
+// Selected is a message of a [Removal]. Timer is its id as text if it is a timer, and otherwise empty.
+type Selected struct {
+	ID    [16]byte
+	Timer string
 }
 
 // SelectRetrying returns the stored messages of a group of package retrying. The consumer's name may be
@@ -84,16 +90,14 @@ type places struct {
 // findRetrying returns the oldest messages of r's selection, and completes the description in r.
 func (s Store) findRetrying(ctx context.Context, tx pgx.Tx, r *Removal, limit int64) (found places, err error) {
 	var (
-		seq   int64
-		key   pgtype.Int8
-		timer string
+		seq     int64
+		key     pgtype.Int8
+		message Selected
 	)
 	consumer := pgtype.Int4{Int32: dedup.ConsumerID(r.Filter.Consumer), Valid: r.Filter.Consumer != ""}
-	err = pgscan.Each(ctx, tx, []any{&seq, &key, &found.consumer, &r.Filter.Consumer, &r.Type, &r.Pattern, &timer}, func() {
+	err = pgscan.Each(ctx, tx, []any{&seq, &key, &found.consumer, &r.Filter.Consumer, &r.Type, &r.Pattern, &message.ID, &message.Timer}, func() {
 		found.seqs, found.keys = append(found.seqs, seq), append(found.keys, key)
-		if timer != "" {
-			r.Timers = append(r.Timers, timer)
-		}
+		r.Messages = append(r.Messages, message)
 	}, s.sql("retrying"), consumer, r.Retrying, r.At, limit, producers.Timer)
 	return found, err
 }

@@ -116,6 +116,7 @@ const (
 	Decision         StepKind = "decision"          // the action, as package audit names it
 	Handled          StepKind = "handled"           // processed, superseded or skipped
 	Duplicate        StepKind = "duplicate"         // duplicate or mismatch
+	CallBegan        StepKind = "call_began"        // the call's step; only for a call whose state came later
 	Called           StepKind = "call"              // the call's step and state, as "charge: done"
 	EventWritten     StepKind = "event_written"     // the event's type
 	EventFailed      StepKind = "event_failed"      // the event's type; see [Event.FirstFailedAt]
@@ -152,6 +153,9 @@ type Call struct {
 
 	// Decided is set if State is an operator's decision, and not the result of a request.
 	Decided bool
+
+	// Unused is set if the call was done, and is unknown only because its message ended without its effect.
+	Unused bool
 
 	CreatedAt, UpdatedAt time.Time
 }

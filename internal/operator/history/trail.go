@@ -202,12 +202,17 @@ func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
 func (f *finder) readCalls(ctx context.Context, trails []*trail) error {
 	var c Call
 	var id string
-	targets := []any{&c.Step, &c.State, &c.IdempotencyKey, &c.Error, &c.ResolvedBy, &c.Attempts, &c.Generation, utc{&c.CreatedAt}, utc{&c.UpdatedAt}, &id}
+	targets := []any{&c.Step, &c.State, &c.IdempotencyKey, &c.Error, &c.ResolvedBy, &c.Attempts, &c.Generation, utc{&c.CreatedAt}, utc{&c.UpdatedAt}, &id, &c.Unused}
 	return f.eachOfTrails(ctx, trails, f.sql("calls"), "calls", targets, func(t *trail) {
 		t.learn(label{id: id})
 		c.ConsumerID, c.MessageID = t.consumerID, uuid.MustParse(t.claimedAs)
 		t.Calls = append(t.Calls, c)
-		t.Steps = append(t.Steps, Step{At: c.CreatedAt, Kind: Called, Detail: c.Step + ": " + c.State, Error: c.Error})
+
+		// Only the present state is stored, so its step has the time of the last change.
+		if c.Attempts > 1 || c.ResolvedBy != "" || c.UpdatedAt.Sub(c.CreatedAt) >= time.Second {
+			t.Steps = append(t.Steps, Step{At: c.CreatedAt, Kind: CallBegan, Detail: c.Step})
+		}
+		t.Steps = append(t.Steps, Step{At: c.UpdatedAt, Kind: Called, Detail: c.Step + ": " + c.State, Error: c.Error})
 	})
 }
 

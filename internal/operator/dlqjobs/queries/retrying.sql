@@ -3,9 +3,9 @@
 -- Locks nothing. Index: dead_letters_pkey.
 SELECT
     i.seq, i.key_hash, i.consumer_id, coalesce((SELECT n.name FROM semel.consumers AS n WHERE n.id = i.consumer_id), ''),
-    c.message_type, c.pattern, CASE WHEN i.origin_transport = $5::text THEN coalesce(i.message_text, '') ELSE '' END
+    c.message_type, c.pattern, i.message_id, CASE WHEN i.origin_transport = $5::text THEN coalesce(i.message_text, '') ELSE '' END
 FROM (
-    SELECT seq, key_hash, consumer_id, message_text, message_type, origin_transport, dead_letter_id, errors
+    SELECT seq, key_hash, consumer_id, message_id, message_text, message_type, origin_transport, dead_letter_id, errors
     FROM semel.inbox_messages AS i
     WHERE ($1::int IS NULL OR i.consumer_id = $1)
         AND greatest(i.stored_at, i.first_failed_at) <= $3::timestamptz
