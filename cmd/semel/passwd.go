@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
+	"os"
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/internal/operator/login"
@@ -36,7 +38,32 @@ func passwd(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
+		if mayEndMidLine(c.stdout) {
+			line = "\n" + line
+		}
 		_, err = fmt.Fprintln(c.stdout, line)
 		return err
 	}
+}
+
+// mayEndMidLine reports whether w is a file that may lack its final line break. The new user would then join
+// the last line, and the console would refuse the whole file. If the file cannot be read, mayEndMidLine
+// reports true, because an empty line is harmless.
+func mayEndMidLine(w io.Writer) bool {
+	file, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return false
+	}
+	readable, err := os.Open(file.Name()) // the shell has opened the file only for writing
+	if err != nil {
+		return true
+	}
+	defer readable.Close()
+	last := make([]byte, 1)
+	_, err = readable.ReadAt(last, info.Size()-1)
+	return err != nil || last[0] != '\n'
 }

@@ -2,6 +2,8 @@ package main_test
 
 import (
 	"os"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"unsafe"
@@ -54,5 +56,26 @@ func TestPasswd_InTerminal(t *testing.T) {
 			require.NotContains(t, term.screen(), "correct")
 			require.True(t, term.echoes(t))
 		})
+	}
+}
+
+// An editor has saved the file of users without a final line break. The appended user still gets a line of its own.
+func TestPasswd_Appends(t *testing.T) {
+	t.Parallel()
+
+	for before, want := range map[string]string{"": "carl:", "# users": "# users\ncarl:", "# users\n": "# users\ncarl:"} {
+		path := filepath.Join(t.TempDir(), "users")
+		require.NoError(t, os.WriteFile(path, []byte(before), 0o600))
+		users, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+		require.NoError(t, err)
+		cmd := program(t.Context(), "", "passwd", "carl")
+		cmd.Stdin, cmd.Stdout = strings.NewReader("correct horse\n"), users
+
+		require.NoError(t, cmd.Run())
+
+		require.NoError(t, users.Close())
+		after, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.True(t, strings.HasPrefix(string(after), want), "%q", after)
 	}
 }

@@ -31,6 +31,7 @@ const (
 
 var (
 	bcryptHash = regexp.MustCompile(`^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$`)
+	anyHash    = regexp.MustCompile(`:\$2[aby]\$`)
 	comment    = regexp.MustCompile(`(^|\s)#.*`)
 )
 
@@ -108,6 +109,9 @@ func parseUser(line string) (user, error) {
 	hash, role, ok := strings.Cut(rest, ":")
 	if !ok {
 		role = View
+	}
+	if len(anyHash.FindAllString(line, 2)) > 1 {
+		return user{}, errors.New("two users are on this line: add a line break before the second name")
 	}
 	name, hash, role = strings.TrimSpace(name), strings.TrimSpace(hash), strings.TrimSpace(role)
 	if !bcryptHash.MatchString(hash) {

@@ -51,7 +51,7 @@ func TestUsers_Refused(t *testing.T) {
 		{"OnlyHash", annHash, "line 1: expected name:hash:role"},
 		{"RoleBeforeHash", "ann:act:" + annHash, "line 1: the second field is not a bcrypt hash"},
 		{"UnknownRole", "ann:" + annHash + ":secret", "line 1: the role must be view or act"},
-		{"JoinedLines", strings.TrimSpace(annLine) + annLine, "line 1: the role must be view or act"},
+		{"JoinedLines", strings.TrimSpace(annLine) + annLine, "line 1: two users are on this line"},
 		{"NoName", ":" + annHash, "line 1: the name is empty"},
 		{"Latin1Name", "secr\xe9t:" + annHash, "line 1: the text is not UTF-8"},
 		{"UTF16", "\xff\xfea\x00", "save it as UTF-8"},
