@@ -169,7 +169,6 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	}
 	page := callLink(ref.ConsumerID, ref.MessageID, ref.Step)
 	result := strings.ReplaceAll(strings.TrimSpace(strings.TrimPrefix(r.value("result"), "\ufeff")), "\r\n", "\n")
-	r.Sent = result
 	resolution := callstore.Resolution{Decision: callstore.Decision(r.value("found")), By: r.Access.Name}
 	if result != "" {
 		resolution.Result = []byte(result)

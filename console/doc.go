@@ -41,7 +41,8 @@
 //
 // A page updates itself, except for a part in which the operator uses a form or has selected text. A note
 // says when that part is out of date. The page of a call, an event or a timer does not change while it offers
-// a decision.
+// a decision. Typed text outlasts an update, the end of a session and an outage of the database. If its form
+// is gone or was refused, the page shows the text for copying.
 //
 // The pages work without JavaScript. Only a running consumer counts the messages in its broker.
 // Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
@@ -55,7 +56,8 @@
 // Beyond that it says "at least", and a rare cause may be missing. "Run now" still reaches all
 // messages with the chosen cause. To find them, it reads all stored messages of the consumer.
 //
-// A search in errors finds a literal text in upper or lower case, even in the stack of a panic.
+// A search in errors finds a literal text in upper or lower case, even in the stack of a panic. It also finds
+// a cause as the pages print it, with * for its ids and numbers.
 // "Run now" then acts only on the matches, and matching dead letters are listed one by one. A search
 // gives up after 5 seconds. For dead letters, a link then continues the search with the older ones. For
 // waiting messages, use the command "semel inbox groups -search", which has no such limit.

@@ -179,7 +179,6 @@ func (h *Handler) download(ctx context.Context, r *request) error {
 // editor if the letter can still be edited, and otherwise below the reason.
 func (h *Handler) edit(ctx context.Context, r *request) error {
 	draft := r.value("payload")
-	r.Sent = strings.ReplaceAll(draft, "\r\n", "\n")
 	l, err := h.letterOf(ctx, r)
 	if err != nil {
 		return err

@@ -94,7 +94,8 @@ func (h *Handler) fail(r *request, err error) {
 	data := struct {
 		*frame
 		Problem *problem
-	}{r.frame, p}
+		Typed   string
+	}{r.frame, p, h.public.Typed(r.w, r.http)}
 	if err := r.render(p.Status, "problem", data); err != nil {
 		http.Error(r.w, p.Title, p.Status)
 	}

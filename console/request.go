@@ -66,10 +66,6 @@ type frame struct {
 	// Failure says why the snapshot could not be read.
 	Failure string
 
-	// Sent is a text that the operator has typed or pasted into a form. The page of a [problem] shows it, so
-	// that a refusal does not lose it.
-	Sent string
-
 	// chosenRange is the ID of the operator's range for the charts, or empty.
 	chosenRange string
 }

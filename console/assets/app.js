@@ -33,21 +33,57 @@ function inUse(part) {
     (!selection.isCollapsed && selection.containsNode(part, true));
 }
 
+// The fields in which the operator has typed or pasted text.
+const typedIn = (root) => $$('textarea, input:not([type]), input[type=text], input[type=search]', root)
+  .filter((field) => field.value !== field.defaultValue);
+
+// Returns the field of next that stands for field, if there is one.
+function twinOf(field, next) {
+  const home = (f) => f.parentElement.closest('[id]')?.id;
+  return $$('input, select, textarea', next).find((other) => other.name === field.name && other.type === field.type && home(other) === home(field));
+}
+
+// Typed text moves into the new form. If that is gone, the text is shown above the page. A ticked box or a
+// chosen answer does not move, because the operator decided it on the old figures.
+function carryInput(part, next) {
+  for (const menu of $$('select', part)) {
+    const twin = twinOf(menu, next);
+    if (twin && [...twin.options].some((option) => option.value === menu.value)) twin.value = menu.value;
+  }
+  for (const field of typedIn(part)) {
+    const twin = twinOf(field, next);
+    if (twin) {
+      twin.value = field.value;
+      twin.closest('[data-live]')?.setAttribute('data-touched', '');
+    } else if (field.value && field.name !== 'confirm') {
+      const kept = $('#kept-text').content.cloneNode(true);
+      $('textarea', kept).value = field.value;
+      $('#kept').append(kept);
+    }
+  }
+}
+
 function replace(part, next) {
   const stops = 'a, summary';
   const focused = $$(stops, part).indexOf(document.activeElement);
   for (const open of $$('details[id][open]', part)) $(`#${CSS.escape(open.id)}`, next)?.setAttribute('open', '');
   if (part.isEqualNode(next)) return;
+  const field = $('form :focus', part);
+  const focus = $$(stops, next)[focused] ?? (field && twinOf(field, next));
+  carryInput(part, next);
   part.replaceWith(next);
-  $$(stops, next)[focused]?.focus({ preventScroll: true });
+  focus?.focus({ preventScroll: true });
 }
 
 // The markup of each part as the server sent it. The part itself also has the operator's changes.
-const markupOf = (root) => new Map($$('[data-live]', root).map((part) => [part.id, part.outerHTML]));
+// Two hidden fields hold the time at which the page was read, so their values are left out.
+const readAt = /(<input type="hidden" name="(?:selection|at)") value="[^"]*"/g;
+const markupOf = (root) => new Map($$('[data-live]', root).map((part) => [part.id, part.outerHTML.replace(readAt, '$1')]));
 let shown = markupOf(document);
 
 // A part in use that the server now sends differently is marked, and a note says that it is out of date.
-function update(next) {
+// With force, it is replaced too.
+function update(next, force) {
   const heading = $('h1').textContent;
   const current = markupOf(next);
   if ([...shown.keys()].join() !== [...current.keys()].join()) {
@@ -57,7 +93,7 @@ function update(next) {
   for (const fresh of $$('[data-live]', next)) {
     const part = document.getElementById(fresh.id);
     if (!part) continue;
-    const held = Boolean(inUse(part));
+    const held = !force && Boolean(inUse(part));
     part.toggleAttribute('data-held', held && shown.get(part.id) !== current.get(part.id));
     if (held) continue;
     shown.set(part.id, current.get(part.id));
@@ -83,18 +119,23 @@ function turnStale() {
 }
 
 // After a failure the old figures stay, in grey, below the reason.
-async function refresh() {
+async function refresh({ force } = {}) {
   let seconds = 10;
   try {
     if (document.hidden) return schedule(1);
     const response = await fetch(location.href, { signal: AbortSignal.timeout(25000) });
-    if (response.status === 401) return location.reload(); // the session has ended: show the sign-in
+    if (response.status === 401) { // the session has ended
+      if (!typedIn(document).length) return location.reload(); // shows the sign-in
+      warn($('#signed-out').content.cloneNode(true));
+      turnStale();
+      return schedule(seconds);
+    }
     const next = new DOMParser().parseFromString(await response.text(), 'text/html');
     const alert = $('#alert', next);
     if (!alert || (!response.ok && !alert.firstElementChild)) throw new Error('not a page of the console');
     warn(alert);
     if (response.ok) {
-      update(next);
+      update(next, force);
       // A page that has reached its last state stops refreshing, but not before every part shows that state.
       seconds = Number(next.body.dataset.refresh) || ($('[data-held]') ? 10 : 0);
     } else turnStale();
@@ -105,7 +146,16 @@ async function refresh() {
   schedule(seconds);
 }
 
+// A link that loads this page again would erase typed text, so the page updates itself instead.
+document.addEventListener('click', (e) => {
+  if (!e.target.closest('a[data-again]') || !typedIn(document).length) return;
+  e.preventDefault();
+  refresh({ force: true });
+});
+
+let timer;
 function schedule(seconds) {
-  if (seconds) setTimeout(refresh, 1000 * seconds);
+  clearTimeout(timer);
+  if (seconds) timer = setTimeout(refresh, 1000 * seconds);
 }
 schedule(Number(document.body.dataset.refresh));

@@ -81,7 +81,8 @@ func (f *Form) Wrap(next http.Handler) http.Handler {
 		}
 		all, ok := f.file.current(r.Context())
 		if !ok {
-			page{Title: "Sign-in is unavailable", Text: "The users file cannot be loaded. The console's log has the cause."}.show(w, http.StatusServiceUnavailable)
+			const text = "The users file cannot be loaded. The console's log has the cause."
+			page{Title: "Sign-in is unavailable", Text: text, Typed: f.public.Typed(w, r)}.show(w, http.StatusServiceUnavailable)
 			return
 		}
 		u, signedIn := f.userOf(r, all)
@@ -119,7 +120,7 @@ func (f *Form) invite(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.Method == http.MethodPost {
-		f.ask(w, http.StatusUnauthorized, "Nothing changed: you are not signed in. Sign in, then repeat the action.", fields{})
+		f.ask(w, http.StatusUnauthorized, "Nothing changed: you are not signed in. Sign in, then repeat the action.", fields{Typed: f.public.Typed(w, r)})
 		return
 	}
 	text := ""
@@ -134,7 +135,7 @@ func (f *Form) ask(w http.ResponseWriter, status int, text string, form fields) 
 	if f.public.Secure() {
 		form.Address = f.public.String()
 	}
-	page{Title: "Sign in", Text: text, Form: &form}.show(w, status)
+	page{Title: "Sign in", Text: text, Form: &form, Typed: form.Typed}.show(w, status)
 }
 
 func (f *Form) signIn(w http.ResponseWriter, r *http.Request, all users) {

@@ -88,7 +88,8 @@ func (h *Header) Wrap(next http.Handler) http.Handler {
 		name, err := h.nameOf(r)
 		if err != nil {
 			h.logRefusal(r, err)
-			page{Title: "You are not signed in", Text: "Open the console through its proxy. If you did, the console's log has the cause."}.show(w, http.StatusForbidden)
+			const text = "Open the console through its proxy. If you did, the console's log has the cause."
+			page{Title: "You are not signed in", Text: text, Typed: h.Public.Typed(w, r)}.show(w, http.StatusForbidden)
 			return
 		}
 		mayAct := slices.Contains(h.Actors, name) || slices.Contains(h.Actors, Everyone)

@@ -68,6 +68,9 @@ type page struct {
 
 	// Form is nil on a page that only refuses.
 	Form *fields
+
+	// Typed is the operator's text in a form that was refused: see [web.Address.Typed].
+	Typed string
 }
 
 // fields are the contents of the sign-in form.
@@ -76,6 +79,9 @@ type fields struct {
 
 	// Next is the page to open after the sign-in.
 	Next string
+
+	// Typed becomes [page.Typed].
+	Typed string
 
 	// Address is the console's public URL if that uses HTTPS, and otherwise empty. The form links to it,
 	// because the session's cookie then does not work over plain HTTP.
