@@ -1,11 +1,16 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/audit"
 )
 
@@ -73,22 +78,26 @@ type decisionList struct {
 	// Each is set if an action on many messages has a row for each of them.
 	Each bool
 
+	// Names has the id of the message that a decision is about, by the decision's id.
+	Names map[int64]string
+
 	Jobs      []jobState
 	Decisions []audit.Series
 	Paged     bool   // set on every page but the first
 	Older     string // the address of the next page, or ""
 }
 
-// EachOf returns the address of the list that begins with the single decisions of a series.
+// EachOf returns the address of the list with the single decisions of a series.
 func (v decisionList) EachOf(s audit.Series) string {
-	return link("decisions", "consumer", v.Consumer, "each", "1", "before", s.ID+1)
+	return link("decisions", "consumer", v.Consumer, "each", "1", "before", s.ID+1, "from", s.OldestID)
 }
 
 func (h *Handler) decisionsPage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "decisions", "Decisions"
 	before, beforeErr := r.id("before")
 	consumer, consumerErr := r.text("consumer")
-	err := errors.Join(beforeErr, consumerErr)
+	from, fromErr := r.id("from")
+	err := errors.Join(beforeErr, consumerErr, fromErr)
 	if err != nil {
 		return err
 	}
@@ -96,15 +105,18 @@ func (h *Handler) decisionsPage(ctx context.Context, r *request) error {
 	f := audit.Filter{Consumer: consumer, Limit: pageSize, Before: before}
 	var next int64
 	if v.Each {
-		v.Decisions, next, err = h.listEach(ctx, f)
+		v.Decisions, next, err = h.listEach(ctx, f, from)
 	} else {
 		v.Decisions, next, err = h.decisions.ListSeries(ctx, h.pool, f)
 	}
 	if err != nil {
 		return err
 	}
+	if v.Names, err = h.messageNames(ctx, v.Decisions); err != nil {
+		return err
+	}
 	if next != 0 {
-		v.Older = link("decisions", "consumer", consumer, "each", r.value("each"), "before", next)
+		v.Older = link("decisions", "consumer", consumer, "each", r.value("each"), "before", next, "from", r.value("from"))
 	}
 	if !v.Paged && consumer == "" { // a job's filter need not name its consumer
 		v.Jobs, err = h.readJobs(ctx, r.clock, dlqjobs.JobFilter{Limit: maxJobs})
@@ -115,13 +127,30 @@ func (h *Handler) decisionsPage(ctx context.Context, r *request) error {
 	return r.show("decisions", v)
 }
 
-// listEach is [audit.Store.ListSeries] with a series for each decision.
-func (h *Handler) listEach(ctx context.Context, f audit.Filter) (series []audit.Series, next int64, err error) {
+// listEach is [audit.Store.ListSeries] with a series for each decision. It ends with the decision from.
+func (h *Handler) listEach(ctx context.Context, f audit.Filter, from int64) (series []audit.Series, next int64, err error) {
 	f.Limit++ // one more shows whether a page follows
 	decisions, err := h.decisions.List(ctx, h.pool, f)
+	decisions = slices.DeleteFunc(decisions, func(d audit.Decision) bool { return d.ID < from })
 	if len(decisions) == f.Limit {
 		decisions = decisions[:f.Limit-1]
 		next = decisions[len(decisions)-1].ID
 	}
 	return audit.Singly(decisions), next, err
+}
+
+// messageNames returns [decisionList.Names]. The audit has only the UUID of a message, which stands in if the
+// message's other rows are purged.
+func (h *Handler) messageNames(ctx context.Context, series []audit.Series) (map[int64]string, error) {
+	series = slices.DeleteFunc(slices.Clone(series), func(s audit.Series) bool { return s.MessageID == [16]byte{} })
+	consumers, messages := make([]int32, len(series)), make([]string, len(series))
+	for i := range series {
+		consumers[i], messages[i] = series[i].ConsumerID, uuidText(series[i].MessageID)
+	}
+	texts, err := pgscan.All(ctx, h.pool, pgx.RowTo[string], h.sql("message_names"), consumers, messages)
+	names := make(map[int64]string, len(texts))
+	for i, text := range texts {
+		names[series[i].ID] = cmp.Or(text, messages[i])
+	}
+	return names, err
 }

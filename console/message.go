@@ -12,7 +12,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/audit"
 )
 
 // This file serves the page of a story: the history of one id or key at all consumers. timeline.go turns its
@@ -46,6 +48,9 @@ type messageView struct {
 	Guessed bool
 	Similar []string
 
+	// AggregateType is set if the operator has narrowed the story to the aggregate of this type.
+	AggregateType string
+
 	// Letter is the dead letter whose id was typed, or 0.
 	Letter int64
 }
@@ -57,6 +62,13 @@ func (v *messageView) Found() bool { return !v.Story.IsEmpty() || len(v.Panels) 
 // shows its table of messages, and the steps only on demand.
 func (v *messageView) IsLong() bool {
 	return len(v.Story.Messages) > 1 && len(v.Moments) > maxOpenMoments
+}
+
+// Quarantined returns the first quarantined events. A long story hides its steps, so the page names these at
+// its top.
+func (v *messageView) Quarantined() []history.Event {
+	events := slices.DeleteFunc(slices.Clone(v.Story.Events), func(e history.Event) bool { return e.State != "quarantined" })
+	return events[:min(len(events), maxLetterPanels)]
 }
 
 // HasCalls reports whether a message of the story has a recorded call to an external provider.
@@ -71,6 +83,12 @@ func (v *messageView) Accounts() int {
 		return 0
 	}
 	return v.accounts(listFilter{Text: v.Query}, 0).Total // a page of 0 rows still counts all matches
+}
+
+// ErrorSearch returns the search text as a search in errors takes it.
+func (v *messageView) ErrorSearch() string {
+	text := []rune(strings.ToValidUTF8(strings.ReplaceAll(v.Subject, "\x00", ""), ""))
+	return string(text[:min(len(text), retrying.MaxSearch)])
 }
 
 // WhyNotFound is the explanation of semel show for a search without a result.
@@ -89,7 +107,7 @@ func (h *Handler) messagePage(ctx context.Context, r *request) (err error) {
 		r.Section = "dead"
 		err = h.findByLetter(ctx, v, chosen)
 	} else {
-		r.Query = r.value("q")
+		r.Query, v.AggregateType = r.value("q"), r.value("aggregate")
 		err = h.findByQuery(ctx, v)
 	}
 	if err != nil {
@@ -132,7 +150,7 @@ func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Lette
 func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 	for _, subject := range slices.Compact([]string{v.Query, strings.TrimSpace(v.Query)}) {
 		v.Subject = subject
-		v.Story, err = h.stories.Find(ctx, h.pool, v.Subject)
+		v.Story, err = h.stories.Search(ctx, h.pool, v.Subject, v.AggregateType)
 		if errors.Is(err, history.ErrBadQuery) {
 			return &problem{Status: http.StatusBadRequest, Title: "This cannot be searched", Text: "Type a message id, an event id, a key or a correlation id of at most 1,024 bytes."}
 		}
@@ -144,7 +162,7 @@ func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 	word := strings.TrimRight(v.Subject, digits)
 	typed := v.Subject[len(word):]
 	endsInSeparateNumber := typed != "" && (word == "" || strings.HasSuffix(word, " "))
-	if !endsInSeparateNumber {
+	if !endsInSeparateNumber || v.AggregateType != "" {
 		return nil
 	}
 	// The number may also be the id of a dead letter. 62 bits leave room for findLetter to add 1.
@@ -235,7 +253,21 @@ func (h *Handler) addPanels(ctx context.Context, v *messageView, chosen *dlq.Let
 		if err != nil {
 			return err
 		}
+		if l.State == dlq.Discarded {
+			panel.Note = cmp.Or(panel.Note, noteOfDiscard(v.Story, l.ID))
+		}
 		v.Panels = append(v.Panels, panel)
 	}
 	return nil
+}
+
+// noteOfDiscard returns the note of a letter's last discard. If a job has discarded the letter, that is the
+// note on the job.
+func noteOfDiscard(s *history.Story, letter int64) (note string) {
+	for _, e := range s.Timeline() {
+		if e.Kind == history.Decision && e.Detail == string(audit.Discard) && e.Letter == letter {
+			note = e.Note
+		}
+	}
+	return note
 }

@@ -157,7 +157,9 @@ func momentsOf(s *history.Story) (moments []*moment, lanes int) {
 // not listed as waiting, and it is listed as handled only if it is in no other list.
 type summary struct {
 	Dead, Waiting, Discarded, Handled []string
-	Unpublished                       int // the events that are neither published nor discarded
+
+	// These count events. Unpublished has those that are neither published nor discarded.
+	Unpublished, Quarantined, DiscardedEvents int
 }
 
 func summarize(s *history.Story) summary {
@@ -183,7 +185,14 @@ func summarize(s *history.Story) summary {
 		return slices.Contains(slices.Concat(sum.Dead, sum.Waiting, sum.Discarded), c)
 	})
 	for i := range s.Events {
-		if state := s.Events[i].State; state != "published" && state != "discarded" {
+		switch s.Events[i].State {
+		case "published":
+		case "discarded":
+			sum.DiscardedEvents++
+		case "quarantined":
+			sum.Quarantined++
+			sum.Unpublished++
+		default:
 			sum.Unpublished++
 		}
 	}

@@ -47,6 +47,10 @@ type waitingView struct {
 	// had not ended.
 	Ran     *retrying.Result
 	Running bool
+
+	// Outcome says what has become of the messages that Ran counts. ranGroup is the id of their cause.
+	Outcome  retrying.Outcome
+	ranGroup string
 }
 
 // waitingCause is a group of waiting messages with its first messages.
@@ -79,6 +83,18 @@ func (v *waitingView) Held() *accountList {
 		return nil
 	}
 	return held
+}
+
+// Failing returns the chosen consumers whose attempts keep failing, although none of their failed messages is
+// stored. Such messages are retried in memory, so they are among no cause.
+func (v *waitingView) Failing() (failing []health.Concern) {
+	for _, c := range v.Snapshot.Consumers {
+		isChosen := v.Filter.Consumer == "" || v.Filter.Consumer == c.Name
+		if found, ok := c.Concern(health.Failing); ok && isChosen && c.Failures.Messages.N == 0 && v.Filter.Search+v.Group == "" {
+			failing = append(failing, found)
+		}
+	}
+	return failing
 }
 
 // backlog counts all messages that wait for some consumers, whatever the reason.
@@ -122,6 +138,11 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 		return err
 	}
 	v.Consumers = choices(consumers, v.Filter.Consumer)
+	if v.Ran != nil && v.Ran.Ready > 0 {
+		if v.Outcome, err = h.waiting.Outcome(ctx, h.pool, v.ranGroup, *v.Ran); err != nil {
+			return err
+		}
+	}
 	v.Survey, err = h.waiting.Survey(ctx, h.pool, v.Filter)
 	if errors.Is(err, retrying.ErrGaveUp) { // the search ran out of time, which the page explains
 		return r.show("waiting", v)
@@ -131,23 +152,30 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	if err := h.addWaitingCauses(ctx, v); err != nil {
 		return err
 	}
-	if r.Refresh != 0 && (v.Survey.Partial || v.Total >= manyWaiting) {
+	switch {
+	case r.Refresh == 0:
+	case v.Survey.Partial || v.Total >= manyWaiting || v.Outcome.Total() >= manyWaiting:
 		r.Refresh = refreshRarely
+	case v.Outcome.NotRun > 0:
+		r.Refresh = 2 * refreshQuickly
 	}
 	return r.show("waiting", v)
 }
 
-// waitingViewOf reads the page's parameters. [Handler.runNow] passes its result in "ran", "busy" and
-// "running".
+// waitingViewOf reads the page's parameters. [Handler.runNow] passes its result in "running", or else in
+// "ran", "busy", "of", "first" and "last".
 func waitingViewOf(r *request) (*waitingView, error) {
 	v := &waitingView{frame: r.frame, Running: r.value("running") != ""}
 	var ran retrying.Result
-	var errs [5]error
+	var errs [8]error
 	v.Filter.Consumer, errs[0] = r.text("consumer")
 	v.Filter.Search, errs[1] = r.search()
 	v.Group, errs[2] = r.text("cause")
 	ran.Ready, errs[3] = r.id("ran") // "ran" and "busy" are counts of messages, which r.id parses like ids
 	ran.Busy, errs[4] = r.id("busy")
+	ran.FirstDecision, errs[5] = r.id("first")
+	ran.LastDecision, errs[6] = r.id("last")
+	v.ranGroup, errs[7] = r.text("of")
 	if r.value("ran") != "" {
 		v.Ran = &ran
 	}
@@ -208,7 +236,8 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 		if err != nil {
 			return err
 		}
-		return r.done(link("waiting", "consumer", consumer, "ran", result.Ready, "busy", result.Busy))
+		return r.done(link("waiting", "consumer", consumer, "ran", result.Ready, "busy", result.Busy,
+			"of", selection.Group, "first", result.FirstDecision, "last", result.LastDecision))
 	case <-time.After(10 * h.countTimeout): // 3 seconds; the work goes on, and the page says so
 		return r.done(link("waiting", "consumer", consumer, "running", 1))
 	case <-ctx.Done():

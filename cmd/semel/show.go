@@ -22,7 +22,7 @@ import (
 // semel show prints a story: the history of one id or key at all consumers.
 
 const storyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id, a timer's name
-or the Idempotency-Key of a request. A webhook is also found without the prefix of its preset.
+or the idempotency key of a request or a call. A webhook is also found without the prefix of its preset.
 Put -- before an ID that begins with a dash.
 Payloads and responses are never printed.`
 
@@ -35,12 +35,13 @@ func showStory(c *invocation) runFunc {
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
 	details := c.flags.Bool("details", false, "print each step even in a terminal, where more than "+strconv.Itoa(maxDetailed)+" messages get one row each")
+	aggregateType := c.flags.String("aggregate-type", "", "take ID only as the id of an aggregate of this `type`")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(c.args))
 		}
 		return c.withDatabase(ctx, func(conn *pgx.Conn) error {
-			s, err := findStory(ctx, conn, c.schema, c.args[0])
+			s, err := findStory(ctx, conn, c.schema, c.args[0], *aggregateType)
 			switch {
 			case errors.Is(err, history.ErrBadQuery):
 				return c.usage("%s", err)
@@ -62,12 +63,12 @@ func showStory(c *invocation) runFunc {
 }
 
 // findStory reads one snapshot, so that a message cannot move between two queries.
-func findStory(ctx context.Context, conn *pgx.Conn, schemaName, id string) (s *history.Story, err error) {
+func findStory(ctx context.Context, conn *pgx.Conn, schemaName, id, aggregateType string) (s *history.Story, err error) {
 	if err := schema.Check(ctx, conn, schemaName); err != nil {
 		return nil, err
 	}
 	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		s, err = history.NewStore(schemaName).Find(ctx, tx, id)
+		s, err = history.NewStore(schemaName).Search(ctx, tx, id, aggregateType)
 		return err
 	})
 	return s, err
@@ -185,6 +186,9 @@ func printStory(w io.Writer, s *history.Story) {
 		heading("event %s: %s", e.ID, eventState(&e))
 		printNames(w, "type", e.Type, "aggregate", e.AggregateType+" "+e.AggregateID, "correlation id", e.CorrelationID, "caused by", e.CausationID, "source", e.Source)
 		printSteps(w, e.Steps)
+	}
+	if len(s.AggregateTypes) > 1 {
+		heading("Note: Several aggregates have this id. Choose one with -aggregate-type: %s", strings.Join(s.AggregateTypes, ", "))
 	}
 	for _, limit := range s.Limits {
 		heading("Note: %s", limit)

@@ -86,3 +86,18 @@ func TestShow_RetriedEventAndPausedConsumer(t *testing.T) {
 	require.Regexp(t, `next attempt at .*, but the consumer is paused\n`, text)
 	require.Regexp(t, `written\n +time not stored +1 failed attempt.*: record too large\n.*retry_event by .*\n.*published`, text)
 }
+
+// Order 42 and customer 42 have nothing in common but their number.
+func TestShow_AggregatesWithOneID(t *testing.T) {
+	t.Parallel()
+
+	s := consoletest.New(t, nil)
+	s.Quarantine(t, "42", "message too large")
+	s.Exec(t, `UPDATE outbox SET aggregatetype = 'customer' WHERE quarantined_at IS NULL`)
+
+	require.Contains(t, mustRun(t, s.DB, "show", "42"), "Several aggregates have this id. Choose one with -aggregate-type: customer, order")
+
+	one := mustRun(t, s.DB, "show", "-aggregate-type", "customer", "42")
+	require.Contains(t, one, "aggregate customer 42")
+	require.NotContains(t, one, "quarantined")
+}

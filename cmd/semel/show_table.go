@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
@@ -14,7 +15,8 @@ import (
 const maxDetailed = 5
 
 // printStoryTable is the short form of semel show, with one row for each message. A terminal gets it for more
-// than maxDetailed messages, as when the operator searches for a customer's key.
+// than maxDetailed messages, as when the operator searches for a customer's key. It shows only the events
+// that have failed or were discarded.
 func printStoryTable(w io.Writer, s *history.Story) error {
 	t := output.NewTable(w, "FIRST SEEN", "CONSUMER", "MESSAGE", "OUTCOME", "CALLS")
 	for _, m := range s.Messages {
@@ -30,6 +32,7 @@ func printStoryTable(w io.Writer, s *history.Story) error {
 	}
 	err := t.Flush()
 	fmt.Fprintf(w, "\n-details adds the steps of each, %s and %s\n", display.Count(len(s.Events), "event"), display.Count(len(s.Requests), "request"))
-	printStory(w, &history.Story{Limits: s.Limits}) // only the notes on missing parts of the story
+	troubled := slices.DeleteFunc(slices.Clone(s.Events), func(e history.Event) bool { return !e.IsTroubled() })
+	printStory(w, &history.Story{Events: troubled, AggregateTypes: s.AggregateTypes, Limits: s.Limits})
 	return err
 }

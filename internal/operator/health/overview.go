@@ -129,3 +129,11 @@ func (c *Summary) has(kind Kind) bool {
 func (c *Summary) needsPerson(kind Kind) bool {
 	return slices.ContainsFunc(c.concerns, func(found Concern) bool { return found.Kind == kind && found.Severity == NeedsPerson })
 }
+
+// Concern returns the consumer's first concern of a kind.
+func (c *Summary) Concern(kind Kind) (Concern, bool) {
+	if i := slices.IndexFunc(c.concerns, func(found Concern) bool { return found.Kind == kind }); i >= 0 {
+		return c.concerns[i], true
+	}
+	return Concern{}, false
+}

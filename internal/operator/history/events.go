@@ -29,9 +29,9 @@ func (f *finder) matchEvents(ctx context.Context) error {
 	if f.text == "" { // Find leaves text empty if the searched id has bytes that no text column can hold
 		return nil
 	}
-	sql, args := f.sql("match_events"), []any{f.text, maxEvents + 1}
+	sql, args := f.sql("match_events"), []any{f.text, maxEvents + 1, f.aggregateType, recentEvents}
 	if !f.outboxIndexed {
-		sql, args = f.sql("match_recent_events"), append(args, recentEvents, waitingEvents)
+		sql, args = f.sql("match_recent_events"), append(args, waitingEvents)
 	}
 	var ids []string
 	var partial bool
@@ -41,7 +41,7 @@ func (f *finder) matchEvents(ctx context.Context) error {
 	if partial {
 		f.limit("Only recent and waiting events were searched by aggregate id and correlation id: see \"Searching a large outbox\" in docs/reference/edge-cases.md.")
 	}
-	if id, err := uuid.Parse(f.text); err == nil { // the text may also be an event's own id
+	if id, err := uuid.Parse(f.text); err == nil && f.aggregateType == "" { // the text may also be an event's own id
 		ids = slices.Insert(ids, 0, id.String())
 	}
 	err := f.readEvents(ctx, ids, nil)
@@ -65,6 +65,25 @@ func (f *finder) readWrittenEvents(ctx context.Context) error {
 	return f.readEvents(ctx, ids, f.causes())
 }
 
+// readBlockingEvents adds the failed events that the bounds may have left out: those that hold up a pending
+// event of the story, those of the searched aggregate, and those that a found message wrote.
+func (f *finder) readBlockingEvents(ctx context.Context) error {
+	var types, aggregates, ids []string
+	for i := range f.story.Events {
+		if e := &f.story.Events[i]; e.State == "pending" || f.story.MoreEvents && e.AggregateID == string(f.key) {
+			types, aggregates = append(types, e.AggregateType), append(aggregates, e.AggregateID)
+		}
+	}
+	if len(types) == 0 && !f.story.MoreEvents {
+		return nil
+	}
+	args := []any{types, aggregates, f.causes(), maxEvents, waitingEvents}
+	if err := f.each(ctx, f.sql("blocking_events"), args, []any{&ids}, func() {}); err != nil || len(ids) == 0 {
+		return err
+	}
+	return f.readEvents(ctx, ids, nil)
+}
+
 // readEvents adds the events that have one of the ids or causation ids.
 func (f *finder) readEvents(ctx context.Context, ids, causes []string) error {
 	var e Event
@@ -80,8 +99,9 @@ func (f *finder) readEvents(ctx context.Context, ids, causes []string) error {
 	return f.each(ctx, f.sql("events"), []any{ids, causes, maxEvents + 1}, targets, func() {
 		switch {
 		case slices.ContainsFunc(f.story.Events, func(known Event) bool { return known.ID == e.ID }): // the story has it already
-		case len(f.story.Events) == maxEvents:
-			f.limit("More events match: at most %d are shown.", maxEvents)
+		case len(f.story.Events) >= maxEvents && (!e.IsTroubled() || len(f.story.Events) >= 2*maxEvents):
+			f.story.MoreEvents = true
+			f.limit("More events match: at most %d are shown, and any that have failed.", maxEvents)
 		default:
 			f.story.Events = append(f.story.Events, withSteps(e))
 		}

@@ -36,12 +36,13 @@ var ErrBadQuery = errors.New("invalid search")
 // The story follows each match one step further. It has the same message at other
 // consumers, the events that a message wrote, and the writer and receivers of an event.
 // It also has the timers that a message set: see the package documentation.
-// It is bounded, and prefers recent matches; see [Story.Limits].
+// It is bounded; see [Story.Limits]. It prefers the messages and events that need an operator or were
+// discarded, and then recent ones. It always has the failed event that blocks one of its events.
 //
 // Find runs several queries. For one consistent view, pass a REPEATABLE READ transaction.
 func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
-	if id == "" || len(id) > maxQueryBytes {
-		return nil, fmt.Errorf("%w: it has %d bytes; it must have 1 to %d", ErrBadQuery, len(id), maxQueryBytes)
+	if err := checkQuery(id, ""); err != nil {
+		return nil, err
 	}
 	var found *Story
 	forms := []string{id, norm.NFC.String(id), norm.NFD.String(id)}
@@ -50,7 +51,8 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 			continue
 		}
 		var err error
-		found, err = s.findExactly(ctx, q, form)
+		f := s.finder(q, form)
+		found, err = f.run(ctx, f.matchTimerName, f.matchMessages, f.matchEvents)
 		if err != nil || !found.IsEmpty() {
 			return found, err
 		}
@@ -58,20 +60,36 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 	return found, nil
 }
 
-func (s Store) findExactly(ctx context.Context, q Querier, id string) (*Story, error) {
+func checkQuery(id, aggregateType string) error {
+	switch {
+	case id == "" || len(id) > maxQueryBytes:
+		return fmt.Errorf("%w: it has %d bytes; it must have 1 to %d", ErrBadQuery, len(id), maxQueryBytes)
+	case !msgrow.Storable(aggregateType):
+		return fmt.Errorf("%w: the aggregate type is not text", ErrBadQuery)
+	}
+	return nil
+}
+
+func (s Store) finder(q Querier, id string) *finder {
 	f := &finder{reader: s.reader(q), key: []byte(id)}
 	if msgrow.Storable(id) {
 		f.text = id
 	}
-	// Each stage builds on the results of the earlier ones. The match stages look up the search text, and the
-	// follow stages go from the found messages to their timers.
-	for _, stage := range []func(context.Context) error{
-		f.readCatalog, f.matchTimerName, f.matchMessages, f.matchEvents,
-		f.readCandidates, f.matchWebhooks, f.followNames, f.followTimers, f.readWrittenEvents,
+	return f
+}
+
+// stage is one part of a search. It builds on the results of the earlier ones.
+type stage = func(context.Context) error
+
+// run returns the story of the rows that the match stages find for the search text. The follow stages go from
+// the found messages to their timers.
+func (f *finder) run(ctx context.Context, match ...stage) (*Story, error) {
+	for _, next := range slices.Concat([]stage{f.readCatalog}, match, []stage{
+		f.readCandidates, f.matchWebhooks, f.followNames, f.followTimers, f.readWrittenEvents, f.readBlockingEvents,
 		f.followCorrelations, f.readDecisions, f.readJobNotes, f.readHalts, f.readRequests,
-	} {
-		if err := stage(ctx); err != nil {
-			return nil, fmt.Errorf("find %.64q: %w", id, err)
+	}) {
+		if err := next(ctx); err != nil {
+			return nil, fmt.Errorf("find %.64q: %w", f.key, err)
 		}
 	}
 	return f.finish(), nil
@@ -83,6 +101,9 @@ type finder struct {
 	reader
 	key  []byte
 	text string // text is the key as text. It is empty if PostgreSQL's text cannot hold the key.
+
+	// aggregateType narrows the search to one aggregate, unless it is empty.
+	aggregateType string
 
 	// readCatalog sets these four: the ids of all consumers, the tables that the database role may read,
 	// and whether the outbox has the optional indexes on aggregate id and correlation id (see doc.go).
@@ -207,7 +228,7 @@ func (f *finder) limit(format string, args ...any) {
 func (f *finder) noteSearchByKey() {
 	byEvent := slices.ContainsFunc(f.story.Events, func(e Event) bool { return e.AggregateID == f.text || e.CorrelationID == f.text })
 	isID := slices.ContainsFunc(f.found, func(t *trail) bool { return t.hasID(f.text) })
-	if (f.byKey || byEvent) && !isID {
+	if (f.byKey || byEvent && f.text != "") && !isID {
 		f.limit("There may be more: a search by key or correlation id can miss messages that succeeded on their first attempt, unless their consumer has ActivityAll. " +
 			"A search by key does find those that made a call, until the call is purged.")
 	}
@@ -217,6 +238,7 @@ func (f *finder) noteSearchByKey() {
 func (f *finder) finish() *Story {
 	f.noteSearchByKey()
 	s := &f.story
+	s.AggregateTypes = f.aggregateTypes()
 	for _, t := range f.found {
 		t.distrustRecord(f.mismatchesOf(t))
 		t.finish()

@@ -93,7 +93,7 @@ func TestFind_Order(t *testing.T) {
 	require.Equal(t, s, b.find(t, "req-8f2c"))
 	for _, id := range []string{"evt_1", dedup.MessageID("evt_1").String(), bookedID, strings.ToUpper(bookedID), "account-9"} {
 		same := b.find(t, id)
-		same.Limits = nil // a search by key says what it misses
+		same.Limits, same.AggregateTypes = nil, nil // these depend on the search text
 		require.Equal(t, &history.Story{Messages: s.Messages[:3], Events: s.Events}, same, id)
 	}
 	require.Equal(t, &history.Story{}, b.find(t, "order-47"))
@@ -237,7 +237,7 @@ func TestFind_SaysWhenItCuts(t *testing.T) {
 	for _, id := range []string{"busy", "evt_cause"} {
 		s := b.find(t, id)
 		require.Len(t, s.Events, 100)
-		require.Equal(t, []string{"More events match: at most 100 are shown."}, cuts(s))
+		require.Equal(t, []string{"More events match: at most 100 are shown, and any that have failed."}, cuts(s))
 	}
 }
 

@@ -11,8 +11,15 @@ import (
 // them for a page or a terminal.
 type Story struct {
 	Messages []Message // oldest first; at most 100, plus at most 300 timers that follow from them and 100 mismatches
-	Events   []Event   // oldest first, at most 100
+	Events   []Event   // oldest first; at most 100, plus at most 100 that have failed or were discarded
 	Requests []Request // oldest first, at most 100
+
+	// MoreEvents is set if Events omits some matches.
+	MoreEvents bool
+
+	// AggregateTypes has the types of the aggregates whose id is the search text. With several, the story mixes
+	// unrelated events, such as those of order 42 and customer 42. [Store.Search] can choose one.
+	AggregateTypes []string
 
 	// Limits has a sentence for each part that was cut or could not be searched.
 	Limits []string
@@ -179,6 +186,9 @@ type Event struct {
 
 	Steps []Step // oldest first
 }
+
+// IsTroubled reports whether the event waits for a retry, is quarantined, or was discarded.
+func (e *Event) IsTroubled() bool { return e.State != "published" && e.State != "pending" }
 
 // Entry is a step with its subject. A step of an event also has the message that wrote
 // the event, if that is in the story.

@@ -143,14 +143,14 @@ func TestRunNow_ChangesOnlyDelayedMessagesOfItsGroup(t *testing.T) {
 
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
 		_, err := tx.Exec(t.Context(), `SELECT FROM inbox_messages WHERE message_text = 'm7' FOR UPDATE`)
-		require.Equal(t, retrying.Result{Ready: 2, Busy: 1}, b.runLargest(t, survey, ""))
+		require.Equal(t, retrying.Result{Ready: 2, Busy: 1, FirstDecision: 1, LastDecision: 2}, b.runLargest(t, survey, ""))
 		return err
 	}))
 
 	var got string
 	require.NoError(t, b.Pool.QueryRow(t.Context(), changed).Scan(&got))
 	require.Equal(t, "m1 replay", got)
-	require.Equal(t, retrying.Result{Ready: 1}, b.runLargest(t, survey, ""))
+	require.Equal(t, retrying.Result{Ready: 1, FirstDecision: 3, LastDecision: 3}, b.runLargest(t, survey, ""))
 	require.EqualValues(t, 3, b.count(t, `SELECT count(*) FROM decisions WHERE action = 'run_now' AND decided_by = 'ann'`))
 	require.Zero(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE attempts <> 3`))
 }
@@ -163,7 +163,7 @@ func TestRunNow_KeepsTheSearch(t *testing.T) {
 	survey := b.survey(t, retrying.Filter{Search: "ORDER 2"})
 
 	require.EqualValues(t, 7, survey.Groups[0].Delayed)
-	require.Equal(t, retrying.Result{Ready: 7}, b.runLargest(t, survey, "ORDER 2"))
+	require.Equal(t, retrying.Result{Ready: 7, FirstDecision: 1, LastDecision: 7}, b.runLargest(t, survey, "ORDER 2"))
 }
 
 func TestRunNow_ReachesBeyondTheSurvey(t *testing.T) {
@@ -185,7 +185,7 @@ func TestRunNow_ReachesBeyondTheSurvey(t *testing.T) {
 	require.Empty(t, b.survey(t, retrying.Filter{Search: "no such text"}).Groups)
 	t.Log("search:", time.Since(began))
 	began = time.Now()
-	require.Equal(t, retrying.Result{Ready: int64(n)}, b.runLargest(t, survey, ""))
+	require.Equal(t, retrying.Result{Ready: int64(n), FirstDecision: 1, LastDecision: int64(n)}, b.runLargest(t, survey, ""))
 	t.Log("run now:", time.Since(began))
 	require.EqualValues(t, 3, b.count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > now()`))
 }
@@ -211,7 +211,7 @@ func TestStore_WithoutPreparedStatements(t *testing.T) {
 
 		require.NoError(t, err, mode)
 		require.Len(t, messages, 2)
-		require.Equal(t, retrying.Result{Ready: 4}, result)
+		require.EqualValues(t, 4, result.Ready)
 		require.NoError(t, conn.Close(t.Context()))
 	}
 }

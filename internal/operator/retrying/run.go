@@ -1,6 +1,7 @@
 package retrying
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -35,6 +36,32 @@ type Result struct {
 
 	// Busy counts those that stayed unchanged, because another transaction was using them.
 	Busy int64
+
+	// FirstDecision and LastDecision are the ids of the recorded decisions, or 0 if there are none.
+	FirstDecision, LastDecision int64
+}
+
+// MaxFollowed is the number of messages that [Store.Outcome] examines.
+const MaxFollowed = 10_000
+
+// Outcome says where the messages are now that [Store.RunNow] has made ready.
+type Outcome struct {
+	Consumer string
+
+	// Handled includes superseded and skipped messages. Waiting counts those that have run, and wait again.
+	Handled, Waiting, Dead, Discarded, NotRun int64
+}
+
+// Total is the number of examined messages.
+func (o Outcome) Total() int64 { return o.Handled + o.Waiting + o.Dead + o.Discarded + o.NotRun }
+
+// Outcome follows the first [MaxFollowed] messages of a result of [Store.RunNow] for the given group.
+func (s Store) Outcome(ctx context.Context, db inboxstore.DB, group string, r Result) (Outcome, error) {
+	o, err := pgscan.One(ctx, db, pgx.RowToStructByPos[Outcome], s.sql("outcome"), r.FirstDecision, r.LastDecision, group, MaxFollowed)
+	if err != nil {
+		return Outcome{}, fmt.Errorf("follow the messages of group %.64q: %w", group, err)
+	}
+	return o, nil
 }
 
 // RunNow makes the selected messages ready, also those that [Store.Survey] did not examine. It records the
@@ -56,6 +83,7 @@ func (s Store) RunNow(ctx context.Context, db inboxstore.DB, sel Selection, by s
 		}
 		total.Ready += step.Ready
 		total.Busy += step.Busy
+		total.FirstDecision, total.LastDecision = cmp.Or(total.FirstDecision, step.FirstDecision), max(total.LastDecision, step.LastDecision)
 		if progress != nil {
 			progress(total)
 		}
@@ -72,7 +100,7 @@ func (s Store) step(ctx context.Context, db inboxstore.DB, sel Selection, by str
 		if _, err := s.configure(ctx, tx, 0); err != nil {
 			return err
 		}
-		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready}, s.withSearch(s.sql("run_now")),
+		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready, &r.FirstDecision, &r.LastDecision}, s.withSearch(s.sql("run_now")),
 			sel.ConsumerID, SearchPattern(sel.Search), after, stepSize, sel.Group, sel.At, by)
 	})
 	r.Busy = chosen - r.Ready

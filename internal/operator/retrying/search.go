@@ -23,8 +23,14 @@ func CheckSearch(text string) error {
 // SearchPattern returns a regular expression for PostgreSQL that finds an operator's search
 // text in upper or lower case. It spells out the cases, because ILIKE and lower know only
 // ASCII in a database with the locale C. It also spells out both Unicode forms of an accented letter.
+//
+// The text may be copied from a cause, which has * in place of ids and numbers, and may name the function of a
+// panic. The expression then begins with the comment (?#cause), which makes the queries compare the cause too.
 func SearchPattern(text string) string {
 	var b strings.Builder
+	if strings.Contains(text, "*") || strings.Contains(strings.ToLower(text), "panic in ") {
+		b.WriteString("(?#cause)")
+	}
 	for _, r := range norm.NFC.String(text) {
 		cases := []string{string(r)}
 		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {

@@ -1,6 +1,7 @@
 -- At most $5 ids of messages with key $1 or correlation id $2, and whether a table has
 -- more. $3 is the key's hash in the inbox, and $4 lists the consumers. Each table gives
 -- its latest messages in turn; the inbox gives the first of the key, which block the rest.
+-- Among the latest dead letters, the open ones come first, then the discarded ones.
 -- Of the timers of a key, it reads those that are due first.
 -- A partial index has no statistics, so plain comparisons would get an estimated cost that
 -- grows with the table and starts JIT compilation. CASE lets the LIMIT bound the estimate,
@@ -9,20 +10,30 @@
 -- Locks: nothing. Index: those on key and correlation id of the five tables.
 WITH matches AS (
     (
-        SELECT 1 AS source, m.message_id, m.id AS place, $5::int AS bound
-        FROM semel.dead_letters AS m
-        WHERE substring(m.key FOR 255) BETWEEN substring($1::bytea FOR 255) AND substring($1::bytea FOR 255)
-            AND CASE WHEN m.key = $1 THEN true END
-        ORDER BY substring(m.key FOR 255) DESC, m.id DESC
+        SELECT 1 AS source, m.message_id, -row_number() OVER (ORDER BY m.state <> 'open', m.state <> 'discarded', m.id DESC) AS place, $5::int AS bound
+        FROM (
+            SELECT m.message_id, m.id, m.state
+            FROM semel.dead_letters AS m
+            WHERE substring(m.key FOR 255) BETWEEN substring($1::bytea FOR 255) AND substring($1::bytea FOR 255)
+                AND CASE WHEN m.key = $1 THEN true END
+            ORDER BY substring(m.key FOR 255) DESC, m.id DESC
+            LIMIT (SELECT 20 * $5::int)
+        ) AS m
+        ORDER BY 3 DESC
         LIMIT $5::int
     )
     UNION ALL
     (
-        SELECT 2, m.message_id, m.id, $5::int
-        FROM semel.dead_letters AS m
-        WHERE left(m.correlation_id, 255) COLLATE "C" BETWEEN left($2::text, 255) AND left($2::text, 255)
-            AND CASE WHEN m.correlation_id = $2 THEN true END
-        ORDER BY left(m.correlation_id, 255) COLLATE "C" DESC, m.id DESC
+        SELECT 2, m.message_id, -row_number() OVER (ORDER BY m.state <> 'open', m.state <> 'discarded', m.id DESC), $5::int
+        FROM (
+            SELECT m.message_id, m.id, m.state
+            FROM semel.dead_letters AS m
+            WHERE left(m.correlation_id, 255) COLLATE "C" BETWEEN left($2::text, 255) AND left($2::text, 255)
+                AND CASE WHEN m.correlation_id = $2 THEN true END
+            ORDER BY left(m.correlation_id, 255) COLLATE "C" DESC, m.id DESC
+            LIMIT (SELECT 20 * $5::int)
+        ) AS m
+        ORDER BY 3 DESC
         LIMIT $5::int
     )
     UNION ALL

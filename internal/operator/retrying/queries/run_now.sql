@@ -1,6 +1,7 @@
 -- Examines $4 messages of consumer $1 after the id $3, or from the start if that is NULL. It readies the delayed
 -- ones of group $5 that have not failed after $6, and records for each that operator $7 decided so.
--- Returns the last examined id, or NULL at the end, and the number of chosen and of changed messages.
+-- Returns the last examined id, or NULL at the end, the number of chosen and of changed messages,
+-- and the ids of the first and the last decision.
 -- The walk follows the primary key, because ready times change and repeat.
 -- A message behind its key has no ready time, so the order of each key stays.
 -- Locks: the changed rows; it passes over those that others hold. Index: inbox_messages_pkey.
@@ -44,5 +45,9 @@ WITH step AS MATERIALIZED (
     INSERT INTO semel.decisions (action, decided_by, consumer_id, message_id, dead_letter_id, detail)
     SELECT 'run_now', nullif($7::text, ''), $1::int, message_id, dead_letter_id, 'group ' || $5
     FROM changed
+    RETURNING id
 )
-SELECT (SELECT message_id FROM step ORDER BY message_id DESC LIMIT 1), (SELECT count(*) FROM chosen), (SELECT count(*) FROM changed)
+SELECT
+    (SELECT message_id FROM step ORDER BY message_id DESC LIMIT 1), (SELECT count(*) FROM chosen), (SELECT count(*) FROM changed),
+    coalesce(min(id), 0), coalesce(max(id), 0)
+FROM recorded
