@@ -15,11 +15,11 @@ services:
     ports: ["127.0.0.1:15432:5432"]
     shm_size: 1gb
     environment:
-      POSTGRES_USER: semel
-      POSTGRES_PASSWORD: semel
+      POSTGRES_USER: postgres
+      POSTGRES_PASSWORD: postgres
       POSTGRES_DB: postgres
-      # The default of 4096 iterations slows down every connection under -race.
-      POSTGRES_INITDB_ARGS: --encoding=UTF8 --locale=C --set=scram_iterations=1
+      # The default of 4096 iterations slows down every connection under -race. lib/pq needs 1000.
+      POSTGRES_INITDB_ARGS: --encoding=UTF8 --locale=C --set=scram_iterations=1000
     command: >-
       postgres
       -c max_connections=500
@@ -30,7 +30,7 @@ services:
       -c log_min_error_statement=panic
     healthcheck:
       # The image first runs a temporary server, which does not listen on TCP.
-      test: [CMD, pg_isready, --host=127.0.0.1, --username=semel, --dbname=postgres]
+      test: [CMD, pg_isready, --host=127.0.0.1, --username=postgres, --dbname=postgres]
       interval: 5s
       start_period: 3m
 

@@ -44,17 +44,17 @@ accessible_dir() {
 	readlink -f "$1"
 }
 
-# postgres_verifier reads a password and prints its SCRAM verifier with one
-# iteration. The default of 4096 slows down every connection under -race, and a
-# random password needs no stretching. Without Python the default applies.
+# postgres_verifier reads a password and prints its SCRAM verifier with 1000
+# iterations, the fewest that lib/pq accepts. The default of 4096 slows down every connection
+# under -race, and a random password needs no stretching. Without Python the default applies.
 postgres_verifier() {
 	python3 -c '
 import base64, hashlib, hmac, os, sys
 salt = os.urandom(16)
-salted = hashlib.pbkdf2_hmac("sha256", sys.stdin.buffer.read(), salt, 1)
+salted = hashlib.pbkdf2_hmac("sha256", sys.stdin.buffer.read(), salt, 1000)
 stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
 server = hmac.digest(salted, b"Server Key", "sha256")
-print("SCRAM-SHA-256$1:%s$%s:%s" % tuple(base64.b64encode(b).decode() for b in (salt, stored, server)))'
+print("SCRAM-SHA-256$1000:%s$%s:%s" % tuple(base64.b64encode(b).decode() for b in (salt, stored, server)))'
 }
 
 # postgres_create makes the cluster in folder $1, with a password of its own.
@@ -65,7 +65,7 @@ postgres_create() {
 	file=$(mktemp)
 	postgres_verifier <"$password" >"$file" 2>/dev/null || cp "$password" "$file"
 	[ "$(id -u)" != 0 ] || chown 65534 "$file"
-	unprivileged "$bin/initdb" -D "$1" -U semel --encoding=UTF8 --locale=C \
+	unprivileged "$bin/initdb" -D "$1" -U postgres --encoding=UTF8 --locale=C \
 		--auth=scram-sha-256 --pwfile="$file" >"$state/postgres/out" 2>&1 ||
 		{ tail -n 20 "$state/postgres/out" >&2; rm -f "$file"; fail "cannot create a database in $1"; }
 	rm -f "$file"
@@ -97,12 +97,13 @@ postgres_start() {
 	local bin data port dir=$state/postgres
 	bin=$(postgres_bin)
 	data=$(postgres_data "$dir/data")
-	# A server cannot open the data of another major version. It is only test data.
+	# Data of another major version, or with another superuser, is unusable. It is only test data.
+	grep -qs '^postgres://postgres:' "$dir/url" || rm -f "$dir/password"
 	[[ -s $dir/password && -s $data/PG_VERSION && $("$bin/postgres" -V) == *") $(<"$data/PG_VERSION")"[!0-9]* ]] || postgres_create "$data" "$bin"
 	postgres_clear "$data"
 	port=$(choose_port postgres 15499 1)
 	echo "$port" >"$dir/port"
-	echo "postgres://semel:$(cat "$dir/password")@127.0.0.1:$port/postgres?sslmode=disable" >"$dir/url"
+	echo "postgres://postgres:$(cat "$dir/password")@127.0.0.1:$port/postgres?sslmode=disable" >"$dir/url"
 	# Sized for a small test machine. fsync stays on: the benchmarks need it.
 	exec_unprivileged setsid "$bin/postgres" -D "$data" -p "$port" \
 		-c listen_addresses=127.0.0.1 -c unix_socket_directories= \

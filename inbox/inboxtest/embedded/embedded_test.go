@@ -50,6 +50,23 @@ func TestURL_ServerEndsWithTheTest(t *testing.T) {
 	require.NoDirExists(t, filepath.Dir(data))
 }
 
+// A test may open the server with any driver and migration tool. lib/pq refuses a password with fewer than
+// 1,000 iterations, and Semel's migrations refuse a role that has the name of their schema.
+func TestURL_SuitsUsualTools(t *testing.T) {
+	t.Setenv("DATABASE_URL", "")
+	t.Setenv("SEMEL_PG_BIN", installedPrograms(t))
+	conn, err := pgx.Connect(t.Context(), embedded.URL(t))
+	require.NoError(t, err)
+
+	var role string
+	var iterations int
+	require.NoError(t, conn.QueryRow(t.Context(),
+		`SELECT rolname, substring(rolpassword FROM '\$(\d+):')::int FROM pg_authid WHERE rolname = current_user`).Scan(&role, &iterations))
+
+	require.GreaterOrEqual(t, iterations, 1000)
+	require.NotEqual(t, "semel", role)
+}
+
 func TestStart_UnknownVersion(t *testing.T) {
 	t.Setenv("SEMEL_PG_BIN", "")
 	t.Setenv("SEMEL_PG_VERSION", "1")

@@ -31,7 +31,7 @@ trap '' PIPE
 trap : HUP INT TERM
 read -r verifier
 printf '%s\n' "$verifier" >verifier
-if "$1/initdb" -D data -U semel -A scram-sha-256 --pwfile=verifier -E UTF8 --locale=C --no-sync >log 2>&1
+if "$1/initdb" -D data -U postgres -A scram-sha-256 --pwfile=verifier -E UTF8 --locale=C --no-sync >log 2>&1
 then
 	printf '%s\n' "$3" >>data/postgresql.conf
 	"$1/postgres" -D data >>log 2>&1 &
@@ -100,7 +100,7 @@ func startOnce(ctx context.Context, folder string) (url string, stop func(), err
 	if err != nil {
 		return "", nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return fmt.Sprintf("postgres://semel:%s@127.0.0.1:%d/postgres?sslmode=disable", password, port), stop, nil
+	return fmt.Sprintf("postgres://postgres:%s@127.0.0.1:%d/postgres?sslmode=disable", password, port), stop, nil
 }
 
 // supervise starts the supervisor, and waits until its server is ready.
@@ -148,11 +148,14 @@ func freePort(ctx context.Context) (int, error) {
 	return listener.Addr().(*net.TCPAddr).Port, listener.Close()
 }
 
-// verifierOf returns the SCRAM verifier of a password, with one iteration. PostgreSQL's
-// default of 4096 slows down every connection, and a random password needs no stretching.
+// iterations is the lowest SCRAM iteration count that lib/pq accepts. PostgreSQL's default of 4096
+// slows down every connection, and a random password needs no stretching.
+const iterations = 1000
+
+// verifierOf returns the SCRAM verifier of a password.
 func verifierOf(password string) (string, error) {
 	salt := []byte(rand.Text())
-	salted, err := pbkdf2.Key(sha256.New, password, salt, 1, sha256.Size)
+	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
 	if err != nil {
 		return "", err
 	}
@@ -162,5 +165,5 @@ func verifierOf(password string) (string, error) {
 		return mac.Sum(nil)
 	}
 	stored, encode := sha256.Sum256(derive("Client Key")), base64.StdEncoding.EncodeToString
-	return "SCRAM-SHA-256$1:" + encode(salt) + "$" + encode(stored[:]) + ":" + encode(derive("Server Key")), nil
+	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", iterations, encode(salt), encode(stored[:]), encode(derive("Server Key"))), nil
 }
