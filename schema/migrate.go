@@ -28,7 +28,6 @@ type DB interface {
 const (
 	readCommitted = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED`
 	takeLock      = `SELECT pg_catalog.pg_advisory_xact_lock($1)`
-	schemaExists  = `SELECT count(*) FROM pg_catalog.pg_namespace WHERE nspname = $1`
 	tableExists   = `SELECT count(*) FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relname = 'schema_migrations'`
 	tableFiltered = tableExists + ` AND pg_catalog.row_security_active(c.oid)`
 	listApplied   = `SELECT version, name, oldest_binary, timestamptz_send(applied_at) FROM semel.schema_migrations ORDER BY version`
@@ -46,7 +45,8 @@ const cleanupTimeout = 5 * time.Second
 
 // Up is for a Go program that has no semel.Service, whose Config.Migrate would call it. It applies
 // the missing migrations up to target, or all if target is 0, and returns them. Each runs in its
-// own transaction. Up creates the schema if necessary.
+// own transaction. Up creates the schema if necessary. It refuses that if the role has the schema's
+// name and its search_path begins with "$user", because the role's own tables would then be created there.
 //
 // A migration waits for each lock at most 5 seconds, or for the session's
 // lock_timeout if it has one. It is then rolled back: call Up again later.
@@ -141,8 +141,8 @@ func (r *run) up(ctx context.Context, tx pgx.Tx) (*Migration, error) {
 		return nil, nil
 	}
 	if next == 1 {
-		if err := r.createSchema(ctx, tx); err != nil {
-			return nil, err
+		if _, err := tx.Exec(ctx, createSchema(r.schemaName)); err != nil {
+			return nil, explain("create the schema", err, "let a DBA create it with this role as its owner, or run the output of `semel migrate print`")
 		}
 	}
 	m := r.known[next-1]
@@ -154,19 +154,6 @@ func (r *run) up(ctx context.Context, tx pgx.Tx) (*Migration, error) {
 		return nil, explain(fmt.Sprintf("record migration %d (%s)", m.Version, m.Name), err, remedy)
 	}
 	return &m, nil
-}
-
-// createSchema creates the schema if it is missing. IF NOT EXISTS would require
-// the CREATE privilege on the database even if the schema exists.
-func (r *run) createSchema(ctx context.Context, tx pgx.Tx) error {
-	exists, err := found(ctx, tx, schemaExists, r.schemaName)
-	if err != nil || exists {
-		return err
-	}
-	if _, err := tx.Exec(ctx, "CREATE SCHEMA "+quote(r.schemaName)); err != nil {
-		return explain("create the schema", err, "let a DBA create it with this role as its owner, or run the output of `semel migrate print`")
-	}
-	return nil
 }
 
 // down reverts the newest migration. It returns nil if none is above the

@@ -61,7 +61,7 @@ func between(schemaName string, from, to int) ([]Migration, error) {
 func printUp(b *strings.Builder, m Migration, schemaName string) {
 	fmt.Fprintf(b, "-- Migration %d: %s\n\nBEGIN;\n\n%s\n", m.Version, m.Name, lockStatement(schemaName))
 	if m.Version == 1 {
-		fmt.Fprintf(b, "CREATE SCHEMA IF NOT EXISTS %s;\n", quote(schemaName))
+		b.WriteString(createSchema(schemaName))
 	} else {
 		b.WriteString(refusal(schemaName, "NOT EXISTS", m.Version-1, "apply"))
 	}

@@ -195,13 +195,27 @@ BEGIN
 
 // createMissingSchema returns the SQL that creates the schema if it is missing. CREATE SCHEMA IF NOT EXISTS
 // would require the CREATE privilege on the database even if the schema exists.
+//
+// The SQL refuses a schema that would come first in the search_path through "$user". It would hide the role's
+// own tables from a migration tool, which then creates them again, empty. The remedy names the session's
+// role, because SET ROLE does not load the settings of its target.
 func createMissingSchema(schemaName string) string {
-	const statement = `    IF NOT EXISTS (SELECT FROM pg_catalog.pg_namespace WHERE nspname = E'%s') THEN
-        CREATE SCHEMA %s;
+	const statement = `    IF NOT EXISTS (SELECT FROM pg_catalog.pg_namespace WHERE nspname = E'%[1]s') THEN
+        IF current_user = E'%[1]s' AND lower(btrim(split_part(current_setting('search_path'), ',', 1), ' "')) = '$user' THEN
+            RAISE 'role %% has the name of Semel''s schema, so PostgreSQL would create your own tables in that schema: '
+                'before you connect again, run: ALTER ROLE %% SET search_path = public',
+                quote_ident(current_user), quote_ident(session_user);
+        END IF;
+        CREATE SCHEMA %[2]s;
     END IF;
 `
 	escaped := strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(orDefault(schemaName))
 	return fmt.Sprintf(statement, escaped, quote(schemaName))
+}
+
+// createSchema returns [createMissingSchema] as a statement of its own.
+func createSchema(schemaName string) string {
+	return fmt.Sprintf("DO %s;\n", dollarQuote("schema", "BEGIN\n"+createMissingSchema(schemaName)+"END\n"))
 }
 
 // dollarQuote returns lines as a dollar-quoted literal, such as $tag$...$tag$. The lines contain the schema's

@@ -68,12 +68,18 @@ func TestDoctor_Surroundings(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	server := pgserver.New(t, "fsync = off\nfull_page_writes = off")
-	server.Exec(t, `CREATE ROLE dba LOGIN SUPERUSER PASSWORD 'dba'`)
-	u, err := url.Parse(server.URL()) // its role is named semel
-	require.NoError(t, err)
-	u.User = url.UserPassword("dba", "dba")
-	admin := u.String()
+	server := pgserver.New(t, "fsync = off\nfull_page_writes = off\nsearch_path = '\"$user\", public'")
+	login := func(role string) string {
+		server.Exec(t, `CREATE ROLE `+role+` LOGIN SUPERUSER PASSWORD 'secret'`)
+		u, err := url.Parse(server.URL())
+		require.NoError(t, err)
+		u.User = url.UserPassword(role, "secret")
+		return u.String()
+	}
+	admin, namesake := login("dba"), login("semel")
+	refused := semel(t, namesake, "migrate", "up")
+	require.Equal(t, 1, refused.code)
+	require.Contains(t, refused.stderr, "ALTER ROLE semel SET search_path = public")
 	require.Empty(t, semel(t, admin, "migrate", "up", "-schema", "messaging").stderr)
 	require.Zero(t, semel(t, admin, "migrate", "up").code)
 
@@ -97,8 +103,8 @@ func TestDoctor_Surroundings(t *testing.T) {
 	}
 	const ofRole, ofTable = "has the name of Semel's schema", "1 table that Semel has not created: orders"
 	requireWarning(admin, ofRole, true)
-	requireWarning(server.URL(), ofRole, true)
-	requireWarning(server.URL()+"&search_path=public", ofRole, false)
+	requireWarning(namesake, ofRole, true)
+	requireWarning(namesake+"&search_path=public", ofRole, false)
 	server.Exec(t, `ALTER ROLE semel SET search_path = public`)
 	requireWarning(admin, ofRole, false)
 

@@ -24,7 +24,9 @@ import (
 
 // defaults suit many small servers. Only processes crash here, so fsync is off.
 // With mmap, a killed server leaves no dynamic shared memory outside its folder.
+// The search_path lets tests name Semel's tables without their schema, as in package pgtest.
 const defaults = `
+search_path = 'semel, public'
 listen_addresses = '127.0.0.1'
 unix_socket_directories = ''
 wal_level = logical
@@ -36,7 +38,7 @@ dynamic_shared_memory_type = mmap
 // timeout bounds the start of a server.
 const timeout = 3 * time.Minute
 
-// Server is a cluster in a temporary folder. Its superuser is "semel". It is not
+// Server is a cluster in a temporary folder. Its superuser is "postgres". It is not
 // safe for concurrent use.
 type Server struct {
 	bin, dir, password string
@@ -107,7 +109,7 @@ func (s *Server) initialize(ctx context.Context, settings string) error {
 	if err := s.append("password", s.password); err != nil {
 		return err
 	}
-	initdb := s.command(ctx, filepath.Join(s.bin, "initdb"), "-D", "data", "-U", "semel", "--encoding=UTF8", "--locale=C", "--auth=password", "--pwfile=password", "--no-sync")
+	initdb := s.command(ctx, filepath.Join(s.bin, "initdb"), "-D", "data", "-U", "postgres", "--encoding=UTF8", "--locale=C", "--auth=password", "--pwfile=password", "--no-sync")
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w: %s", err, out)
 	}
@@ -191,7 +193,7 @@ func (s *Server) Address() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
 
 // URL returns the superuser's connection string.
 func (s *Server) URL() string {
-	return fmt.Sprintf("postgres://semel:%s@%s/postgres?sslmode=disable", s.password, s.Address())
+	return fmt.Sprintf("postgres://postgres:%s@%s/postgres?sslmode=disable", s.password, s.Address())
 }
 
 // Log returns the server's log since its last start.
