@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -131,8 +132,9 @@ func (s *Service) newRun(ctx context.Context) *run {
 // launch starts all goroutines, and does not block. The servers run at once. Tasks, consumers and relays
 // first wait for the start of the service or of their schema (start.go).
 func (r *run) launch(tasks []func(context.Context) error) {
-	for _, server := range r.cfg.Servers {
-		r.intake.spawn(fmt.Sprintf("server %q", server.Addr), func(ctx context.Context) error { return r.serve(ctx, server) })
+	for i := range r.cfg.Servers {
+		server := r.cfg.server(i)
+		r.intake.spawn(fmt.Sprintf("server %q", server.address()), func(ctx context.Context) error { return r.serve(ctx, server) })
 	}
 	r.intake.spawn("readiness check", r.answerChecks)
 	r.starter = r.working.spawn("start", r.start)
@@ -189,9 +191,9 @@ func after(started <-chan struct{}, f func(context.Context) error) func(context.
 }
 
 // serve runs a server until ctx ends. Requests then get as much time as handlers.
-func (r *run) serve(ctx context.Context, server *http.Server) error {
+func (r *run) serve(ctx context.Context, server httpServer) error {
 	ended := make(chan error, 1) // buffered, so that the goroutine always ends
-	go func() { ended <- listenAndServe(server) }()
+	go func() { ended <- server.listenAndServe() }()
 	select {
 	case err := <-ended:
 		return errors.Join(err, server.Close())
@@ -200,7 +202,7 @@ func (r *run) serve(ctx context.Context, server *http.Server) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.limit(handlersEnd))
 	defer cancel()
 	if err := server.Shutdown(ctx); err != nil {
-		r.log.WarnContext(ctx, "graceful HTTP shutdown failed: closing the connections of unfinished requests", slog.String("server", server.Addr), slog.Any("error", err))
+		r.log.WarnContext(ctx, "graceful HTTP shutdown failed: closing the connections of unfinished requests", slog.String("server", server.address()), slog.Any("error", err))
 		_ = server.Close() // It could only repeat an error of closing the listener.
 	}
 	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
@@ -209,11 +211,38 @@ func (r *run) serve(ctx context.Context, server *http.Server) error {
 	return nil
 }
 
-func listenAndServe(server *http.Server) error {
-	if server.TLSConfig != nil {
-		return server.ListenAndServeTLS("", "")
+// httpServer is one of [Config.Servers]. Its listener is nil if it listens on its Addr.
+type httpServer struct {
+	*http.Server
+	listener net.Listener
+}
+
+func (c Config) server(i int) httpServer {
+	s := httpServer{Server: c.Servers[i]}
+	if i < len(c.Listeners) {
+		s.listener = c.Listeners[i]
 	}
-	return server.ListenAndServe()
+	return s
+}
+
+func (s httpServer) address() string {
+	if s.listener != nil {
+		return s.listener.Addr().String()
+	}
+	return s.Addr
+}
+
+func (s httpServer) listenAndServe() error {
+	switch {
+	case s.listener == nil && s.TLSConfig == nil:
+		return s.ListenAndServe()
+	case s.listener == nil:
+		return s.ListenAndServeTLS("", "")
+	case s.TLSConfig == nil:
+		return s.Serve(s.listener)
+	}
+	defer func() { _ = s.listener.Close() }() // ServeTLS leaves it open if the TLSConfig is invalid
+	return s.ServeTLS(s.listener, "", "")
 }
 
 // limit returns a percentage of the shutdown timeout.

@@ -2,6 +2,7 @@ package semel_test
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"strconv"
 	"sync"
@@ -38,12 +39,13 @@ func TestNew_ReportsAllInvalidSettings(t *testing.T) {
 		Consumers:       []semel.Consumer{{Name: "a", Handler: handler.Skip}, {Name: "a"}},
 		Relays:          []semel.Relay{{Publisher: &broker{}}, {}},
 		Servers:         []*http.Server{nil},
+		Listeners:       make([]net.Listener, 2),
 		ShutdownTimeout: -1,
 	})
 
 	for _, want := range []string{
 		`two consumers have the name "a"`, "handler is nil", `two relays have the schema "semel"`, "publisher is nil",
-		"Servers[0] is nil", "ShutdownTimeout is -1ns",
+		"Servers[0] is nil", "more Listeners (2) than Servers (1)", "ShutdownTimeout is -1ns",
 	} {
 		require.ErrorContains(t, err, want)
 	}
