@@ -88,6 +88,7 @@ func (r Row) allows(own relayhint.Identity) bool {
 
 func (s Store) refusal(remembered, own relayhint.Identity) error {
 	return control.Refusal(fmt.Errorf("the outbox publishes to %q, but this relay to %q, so each would get only a part of the events: "+
+		"if this database is a copy, as for staging, see docs/operating/failover.md#a-copy-for-staging; "+
 		"for a second destination, use a second outbox in a schema of its own; to change the destination, first run: %s",
 		remembered, own, s.MoveCommand(quoteForShell(string(own)))))
 }
