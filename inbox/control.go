@@ -27,6 +27,7 @@ func (in *Inbox) newHandle() controlled {
 		SharePermits:      in.runner.SharePermits,
 		LimitTransactions: in.limitTransactions,
 		NeedPool:          func(size int) { in.poolNeeded = size },
+		NoteNoSource:      func() { in.hasNoSource = true },
 
 		SetSchedule: in.scheduler.setSchedule,
 		AdmitSource: in.admitSource,

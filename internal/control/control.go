@@ -27,6 +27,10 @@ type Inbox struct {
 	// size. The inbox records that for semel doctor. Call it before the inbox is used.
 	NeedPool func(size int)
 
+	// NoteNoSource says that the inbox's semel.Consumer has no Source. The inbox records that for
+	// semel doctor. Call it before the inbox is used.
+	NoteNoSource func()
+
 	// SetSchedule gives the inbox a semel.Consumer's Schedule, or refuses it. Call it before the inbox is used.
 	SetSchedule func(next func(after time.Time) time.Time) error
 

@@ -41,6 +41,7 @@ func TestChanges(t *testing.T) {
 	command := release.BuildCurrent(t, "../../cmd/semel")
 	for name, test := range map[string]func(*testing.T, *bundle){
 		"ForwardsAndBack": forwardsAndBack, "Rename": rename, "ScheduleThroughKills": scheduleThroughKills, "StoppedSchedule": stoppedSchedule,
+		"RenamedTopic": renamedTopic,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

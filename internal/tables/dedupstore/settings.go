@@ -32,6 +32,9 @@ type Settings struct {
 	// in a semel.Service, which limits the handlers of all its consumers together.
 	PoolID string
 
+	// HasNoSource is set if a semel.Service runs the consumer without a source, as for timers or webhooks.
+	HasNoSource bool
+
 	Retention      time.Duration // of message records
 	HandlerTimeout time.Duration // of one attempt
 	MaxPayload     int           // bytes
@@ -70,6 +73,7 @@ type storedSettings struct {
 	PoolSize            int     `json:"pool_size,omitempty"`
 	PoolNeeded          int     `json:"pool_needed,omitempty"`
 	PoolID              string  `json:"pool_id,omitempty"`
+	HasNoSource         bool    `json:"no_source,omitempty"`
 	MaxBatch            int     `json:"max_batch,omitempty"`
 	Retention           seconds `json:"retention,omitempty"`
 	HandlerTimeout      seconds `json:"handler_timeout,omitempty"`
@@ -128,7 +132,7 @@ func (s Store) NoteSettings(ctx context.Context, db dedup.DB, consumer string, s
 	text, err := json.Marshal(storedSettings{
 		Workers: settings.Workers, PoolSize: settings.PoolSize, PoolNeeded: settings.PoolNeeded, PoolID: settings.PoolID, MaxBatch: settings.MaxBatch,
 		Retention: seconds(settings.Retention), HandlerTimeout: seconds(settings.HandlerTimeout),
-		MaxPayload: settings.MaxPayload, Ordering: cmp.Or(settings.Ordering, "per_key"), TooOld: settings.TooOld,
+		MaxPayload: settings.MaxPayload, Ordering: cmp.Or(settings.Ordering, "per_key"), TooOld: settings.TooOld, HasNoSource: settings.HasNoSource,
 		RetryAttempts: settings.RetryAttempts, RetryMaxAge: seconds(settings.RetryMaxAge),
 		RetryShortest: seconds(settings.RetryShortest), RetryLongest: seconds(settings.RetryLongest),
 		DeadLetterRetention: seconds(settings.DeadLetterRetention),
@@ -177,7 +181,7 @@ func decodeSettings(row pgx.CollectableRow) (ConsumerSettings, error) {
 	c.Settings = Settings{
 		Workers: stored.Workers, PoolSize: stored.PoolSize, PoolNeeded: stored.PoolNeeded, PoolID: stored.PoolID, MaxBatch: stored.MaxBatch,
 		Retention: time.Duration(stored.Retention), HandlerTimeout: time.Duration(stored.HandlerTimeout),
-		MaxPayload: stored.MaxPayload, Ordering: stored.Ordering, TooOld: stored.TooOld,
+		MaxPayload: stored.MaxPayload, Ordering: stored.Ordering, TooOld: stored.TooOld, HasNoSource: stored.HasNoSource,
 		RetryAttempts: stored.RetryAttempts, RetryMaxAge: time.Duration(stored.RetryMaxAge),
 		RetryShortest: time.Duration(stored.RetryShortest), RetryLongest: time.Duration(stored.RetryLongest),
 		DeadLetterRetention: time.Duration(stored.DeadLetterRetention),

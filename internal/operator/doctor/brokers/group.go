@@ -37,13 +37,19 @@ func groupsOf(c doctor.Consumer, given string) []group {
 		return []group{{name: given}}
 	}
 	if len(c.Groups) == 0 {
-		return []group{{name: c.Name, guessed: true, optional: c.HasWebhooks}}
+		return []group{{name: c.Name, guessed: true, optional: hasOtherIntake(c)}}
 	}
 	groups := make([]group, len(c.Groups))
 	for i, name := range c.Groups {
 		groups[i] = group{name: name, optional: i > 0}
 	}
 	return groups
+}
+
+// hasOtherIntake reports whether c is known to get messages without Kafka: from webhooks, from a queue, or
+// only through its inbox, as with timers.
+func hasOtherIntake(c doctor.Consumer) bool {
+	return c.HasWebhooks || c.Settings.HasNoSource || slices.ContainsFunc(c.Reads, isQueue)
 }
 
 // GroupTopics runs [Topics] on the topics that each consumer's groups have read.
@@ -93,7 +99,7 @@ func (g group) absent(consumer string) doctor.Finding {
 		f.Object = ""
 		f.Found = "no Kafka group of this consumer is known"
 		f.Why = "if it reads Kafka, " + f.Why
-		f.Do = "nothing if it reads only webhooks or RabbitMQ; otherwise give -consumer with -group or -topics"
+		f.Do = "nothing if it does not read Kafka; otherwise give -consumer with -group or -topics"
 	}
 	return f
 }

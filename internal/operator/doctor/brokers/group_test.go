@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 )
 
@@ -75,6 +76,7 @@ func TestGroupTopics_RecordedGroups(t *testing.T) {
 	t.Parallel()
 
 	kafka := cluster{"shipping": {"labels"}, "shop": {"orders"}, "returns": {"orders", "refunds"}}
+	noSource := dedupstore.Settings{HasNoSource: true}
 	tests := []struct {
 		name, given string
 		consumer    doctor.Consumer
@@ -94,6 +96,11 @@ func TestGroupTopics_RecordedGroups(t *testing.T) {
 		{name: "WebhooksDenied", consumer: doctor.Consumer{Name: "denied", HasWebhooks: true}, want: []string{"group denied"}},
 		{name: "WebhooksAndOwnLoop", consumer: doctor.Consumer{Name: "shipping", HasWebhooks: true}, want: []string{"topic labels"}},
 		{name: "WebhooksAndKafka", consumer: doctor.Consumer{Groups: []string{"gone"}, HasWebhooks: true}, want: []string{"group gone"}},
+		{name: "NoSource", consumer: doctor.Consumer{Name: "jobs", Settings: noSource}},
+		{name: "NoSourceAndOwnLoop", consumer: doctor.Consumer{Name: "shipping", Settings: noSource}, want: []string{"topic labels"}},
+		{name: "NoSourceInOneProcess", consumer: doctor.Consumer{Groups: []string{"gone"}, Settings: noSource}, want: []string{"group gone"}},
+		{name: "Queue", consumer: doctor.Consumer{Name: "mail", Reads: []string{"mails"}}},
+		{name: "Partition", consumer: doctor.Consumer{Name: "mail", Reads: []string{"mails/0"}}, want: []string{"group "}},
 		{name: "Given", given: "shipping", consumer: doctor.Consumer{Groups: []string{"shop"}}, want: []string{"topic labels"}},
 		{name: "GivenAbsent", given: "gone", consumer: doctor.Consumer{HasWebhooks: true}, want: []string{"group gone"}},
 	}

@@ -26,13 +26,12 @@ func UncheckedTopics(consumers []doctor.Consumer) []doctor.Finding {
 
 // UncheckedQueues reports each queue that a consumer has recorded, and that is not among the named ones.
 //
-// The record does not name the broker, so the advice is conditional. A name with a slash is omitted,
-// because the sources of Kafka and JetStream record "topic/partition" and "stream/consumer".
+// The record does not name the broker, so the advice is conditional.
 func UncheckedQueues(named []string, consumers []doctor.Consumer) []doctor.Finding {
 	var findings []doctor.Finding
 	for _, c := range consumers {
 		for _, name := range c.Reads {
-			if strings.Contains(name, "/") || slices.Contains(named, name) {
+			if !isQueue(name) || slices.Contains(named, name) {
 				continue
 			}
 			findings = append(findings, doctor.Finding{
@@ -45,3 +44,7 @@ func UncheckedQueues(named []string, consumers []doctor.Consumer) []doctor.Findi
 	}
 	return findings
 }
+
+// isQueue reports whether a place that a consumer has read is a queue. The sources of Kafka and JetStream
+// record "topic/partition" and "stream/consumer".
+func isQueue(place string) bool { return !strings.Contains(place, "/") }
