@@ -31,8 +31,8 @@ const (
 type DB struct {
 	// Pool connects to the database, and during a check to its current copy. All
 	// dependencies of the handler must use it; for database/sql, call pgx's
-	// stdlib.OpenDBFromPool. Do not use its connection string, which names the
-	// server's original database. Release all connections before a check.
+	// stdlib.OpenDBFromPool. Do not use its connection string or its ConnConfig, which
+	// name the server's original database. Release all connections before a check.
 	Pool *pgxpool.Pool
 
 	name    string                 // name is the database that the checks copy.
