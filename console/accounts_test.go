@@ -36,7 +36,7 @@ func TestAccounts_FindAndOpen(t *testing.T) {
 	b.hold(t, 2, accounts...)
 	ann := b.visit(t, "ann")
 
-	list := ann.get("").follow("59 more").says(http.StatusOK, "are waiting for 62 accounts")
+	list := ann.get("").follow("62 breakers").says(http.StatusOK, "are waiting for 62 accounts")
 	list.omits("Previous accounts").follow("More of the 62").says(http.StatusOK, "acct_159").follow("Previous accounts").says(http.StatusOK, "acct_100")
 	ann.get("accounts?skip=100").follow("Previous accounts").says(http.StatusOK, "acct_159")
 	list.follow("“”").says(http.StatusOK, "Messages are waiting for “”")

@@ -2,9 +2,10 @@ package console
 
 import (
 	"fmt"
+	"html/template"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/health"
@@ -13,7 +14,7 @@ import (
 // A concern is a problem that package health has found, such as a stopped consumer. That package also orders
 // them. This file turns them into the rows of the sections that [snapshot] describes.
 
-// row is a concern with the data for its wording in templates/concerns.html.
+// row is a concern with its chart, for templates/concerns.html.
 type row struct {
 	clock
 	health.Concern
@@ -33,18 +34,70 @@ type row struct {
 // NeedsPerson reports whether a person must act.
 func (r *row) NeedsPerson() bool { return r.Severity == health.NeedsPerson }
 
-// Title is the concern's summary, as a sentence with the console's quotation marks around the names of the
-// consumer and its accounts.
-func (r *row) Title() string {
-	quotes := []string{strconv.Quote(r.Consumer), "“" + r.Consumer + "”"}
-	for _, line := range r.Lines.Named() {
-		quotes = append(quotes, fmt.Sprintf("%.255q", line.Breaker), "“"+clip(maxName, line.Breaker)+"”")
+// Words returns a sentence of package health as markup, with a capital at its start.
+func (c clock) Words(s health.Sentence) template.HTML {
+	if len(s) == 0 {
+		return ""
 	}
-	title := strings.NewReplacer(quotes...).Replace(r.Summary)
-	if r.Halted && r.Kind != health.Rejected && !strings.HasPrefix(title, "“") { // a rejection's summary begins with a name
-		return strings.ToUpper(title[:1]) + title[1:]
+	if first, ok := s[0].(string); ok && first != "" {
+		s = health.Sentence{strings.ToUpper(first[:1]) + first[1:], s[1:]}
 	}
-	return title
+	return c.markup(s)
+}
+
+func (c clock) markup(part any) (html template.HTML) {
+	switch part := part.(type) {
+	case health.Sentence:
+		for _, inner := range part {
+			html += c.markup(inner)
+		}
+		return html
+	case health.Name:
+		return quoted(part)
+	case health.MessageID:
+		return `<a href="` + c.markup(link("message", "q", string(part))) + `">` + isolated(part) + "</a>"
+	case health.Value:
+		return "<bdi>" + c.markup(clip(400, string(part))) + "</bdi>"
+	case health.Command:
+		return "<kbd>" + c.markup(string(part)) + "</kbd>"
+	case time.Time:
+		return c.markup(c.Second(part))
+	}
+	return template.HTML(template.HTMLEscapeString(fmt.Sprint(part)))
+}
+
+// concernPage is the page on which an operator can follow a concern's advice.
+type concernPage struct{ Address, Label string }
+
+// Page returns nil if the console has no page for the concern.
+func (r *row) Page() *concernPage {
+	switch {
+	case len(r.Lines.List) > 0, r.Kind == health.SharedBreaker:
+		return &concernPage{link("accounts", "consumer", r.Consumer), "Show the accounts"}
+	case r.Kind == health.DeadLetters:
+		return &concernPage{link("dead", "consumer", r.Consumer), "Show the dead letters"}
+	case r.Kind == health.UnknownCalls:
+		return &concernPage{"calls", "Resolve the calls"}
+	case r.Kind == health.BlockedKeys && r.State.Blocked.Worst[0].DeadLetterID != 0:
+		return &concernPage{link("message", "letter", r.State.Blocked.Worst[0].DeadLetterID), "Show the dead letter"}
+	case r.Kind == health.BlockedKeys:
+		return &concernPage{link("message", "q", r.State.Blocked.Worst[0].Key), "Show the key"}
+	case r.Kind == health.Paused:
+		return &concernPage{link("pause", "consumer", r.Consumer), "Resume it"}
+	case r.Kind == health.Failing, r.Kind == health.NoWorker:
+		return &concernPage{link("waiting", "consumer", r.Consumer), "Show the waiting messages"}
+	case r.Halted:
+		return &concernPage{link("consumer", "name", r.Consumer), "Show the consumer"}
+	case r.Kind == health.Quarantine:
+		return &concernPage{"outbox#quarantine", "Retry or discard the events"}
+	case r.Kind == health.FailingEvents, r.Kind == health.StoppedEvents:
+		return &concernPage{"outbox#failing", "Show the failing events"}
+	case r.Kind == health.NoRelay:
+		return &concernPage{"outbox#start", "How to start a relay"}
+	case r.Outbox != nil:
+		return &concernPage{"outbox", "Show the outbox"}
+	}
+	return nil
 }
 
 // CountsAttempts reports whether the row shows failed attempts instead of failing messages. Failing messages
@@ -84,7 +137,7 @@ func (s *snapshot) rowsWhere(matches func(*row) bool) []*row {
 	return slices.DeleteFunc(slices.Concat(s.Mine, s.Paused, s.Held, s.Recovering), func(r *row) bool { return !matches(r) })
 }
 
-// rowFor adds the data for its wording and its chart to a problem.
+// rowFor adds its subject and its chart to a problem.
 func (s *snapshot) rowFor(p *health.Problem) *row {
 	r := &row{clock: s.clock, Concern: p.Concern}
 	switch {

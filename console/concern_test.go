@@ -30,8 +30,8 @@ func TestOverview_Scenes(t *testing.T) {
 		"EveryMessageFails":     "Messages of “shipping” keep failing",
 		"StoppedSinceYesterday": "“shipping” is not running",
 		"FailingEvents":         "The relay is failing to publish 30 events",
-		"OneBlockingKey":        "“shipping”: key account-7 is blocking 50 messages",
-		"OneLimitedAccount":     "Messages of “shipping” are waiting for “acct_7”",
+		"OneBlockingKey":        "Key “account-7” of “shipping” is blocking 50 messages",
+		"OneLimitedAccount":     "“shipping” has messages waiting for “acct_7”",
 		"MessagesHaveNoKey":     "“shipping” is receiving only messages without a key, so Strict ordering has no effect",
 		"MessagesHaveNoType":    "“shipping” is skipping messages that have no type",
 		"EveryWebhookRefused":   "“shipping” is rejecting every request to endpoint stripe",
@@ -80,7 +80,7 @@ func TestOverview_OneStory(t *testing.T) {
 
 	titles := rowTitle.FindAllString(p.html, -1)
 	require.Len(t, titles, 5)
-	for i, want := range []string{"“shipping” rejected", "“shipping”: key", "No Semel relay is running", "The relay has given up", "“mail” is still paused"} {
+	for i, want := range []string{"“shipping” rejected", "2 keys of “shipping”", "No Semel relay is running", "The relay has given up", "“mail” was paused"} {
 		require.Contains(t, textOf(titles[i]), want)
 	}
 	require.Equal(t, textOf(titles[0])+". 2 messages are dead-lettered.", textOf(heading.FindString(p.html)))
@@ -102,7 +102,7 @@ func TestOverview_Retire(t *testing.T) {
 	b := setup(t)
 	scenes.StoppedSinceYesterday(t, b.DB)
 	b.visit(t, "viewer").get("").await("Retire").press("Retire “shipping”").says(http.StatusForbidden)
-	stale := b.visit(t, "ben").get("").says(http.StatusOK, "The last count was 740, at ")
+	stale := b.visit(t, "ben").get("").says(http.StatusOK, "last count in its broker: 740 at ")
 
 	ann := b.visit(t, "ann")
 	ann.get("").press("Retire “shipping”").says(http.StatusOK, calm, "retired")
@@ -170,7 +170,7 @@ func TestOverview_RejectionBesideAnOldLetter(t *testing.T) {
 		wantTitles  []string
 	}{
 		{afterLetter: "14 min", wantTitles: []string{"smtp.example is rejecting our credentials"}},
-		{afterLetter: "16 min", wantTitles: []string{"smtp.example is rejecting our credentials", "a service rejected our credentials"}},
+		{afterLetter: "16 min", wantTitles: []string{"smtp.example is rejecting the credentials", "a service rejected our credentials"}},
 	} {
 		b := setup(t)
 		b.Exec(t, rejectedForTwoHours)

@@ -99,7 +99,7 @@ func TestCall_Decisions(t *testing.T) {
 			b.visit(t, "ann").get("message?letter=1").says(http.StatusOK, "Resolve the outcome under Calls.")
 			b.Fixed.Store(true)
 			b.Work(t)
-			ann, ben := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1"), b.visit(t, "ben").call("evt-1")
+			ann, ben := b.visit(t, "ann").get("").follow("1 call with an unknown outcome").follow("evt-1"), b.visit(t, "ben").call("evt-1")
 
 			ann.says(http.StatusOK, "without a command").press("Resolve").says(http.StatusBadRequest, "Choose one")
 			refused := ann.press("Resolve", "found", "retry", "result", "R-1").says(http.StatusBadRequest, "You pasted a response")
@@ -132,7 +132,7 @@ func TestCall_BeforeAReplay(t *testing.T) {
 		SELECT consumer_id, message_id, 'charge', 'key-1', 4 FROM dead_letters`)
 	ann := b.visit(t, "ann")
 
-	ann.get("").says(http.StatusOK, "If its call has an unknown outcome, a replay fails again.")
+	ann.get("").says(http.StatusOK, "if its reason is call_unknown, first use semel calls resolve")
 	ann.get("message?letter=1").says(http.StatusOK, "is waiting for an operator to resolve the call of")
 }
 
@@ -144,7 +144,7 @@ func TestCall_OfASupersededMessage(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.Exec(t, `DELETE FROM dead_letters; UPDATE calls SET state = 1; UPDATE processed_messages SET outcome = 2`)
 
-	page := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1").says(http.StatusOK, "does not run now")
+	page := b.visit(t, "ann").get("").follow("1 call with an unknown outcome").follow("evt-1").says(http.StatusOK, "does not run now")
 
 	page.press("Resolve", "found", "done").says(http.StatusOK, "ann resolved the call").follow("Back to the calls").says(http.StatusOK, "No call has an unknown outcome")
 }

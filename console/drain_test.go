@@ -37,7 +37,7 @@ func (d dropper) offer(t *testing.T, operator string) *page {
 	if d.button == "Remove" {
 		return v.get("waiting").follow("remove the messages of this cause")
 	}
-	return v.get("").follow("key a is blocking").follow("decide once for the whole cause")
+	return v.get("").follow("Key “a” of").follow("decide once for the whole cause")
 }
 
 // One in a hundred messages of a busy key is garbage, and more keep arriving. The page counts the messages

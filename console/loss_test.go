@@ -25,15 +25,15 @@ func TestOverview_Losses(t *testing.T) {
 		want      []string
 		unwanted  string
 	}{
-		{name: "Gap", sql: gap + pause, want: []string{alarm, "up to 40 Kafka records were lost, starting at 1 Mar 2020, 10:00:05", "paused: database commits lost"}},
+		{name: "Gap", sql: gap + pause, want: []string{alarm, "lost the committed writes of up to 40 Kafka records", "Since 1 Mar 2020, 10:00", "paused: database commits lost"}},
 		{name: "GapWithoutActivity", sql: gap, want: []string{alarm, "paused: database commits lost"}},
 		{name: "OnlyThePause", sql: pause, want: []string{alarm, "“mail” is paused: the database lost transactions that it had committed"}},
-		{name: "GoingBack", sql: gap + pause + `UPDATE losses SET decision = 'go_back'`, want: []string{calm, "“mail” is reprocessing records whose database commits were lost"}},
+		{name: "GoingBack", sql: gap + pause + `UPDATE losses SET decision = 'go_back'`, want: []string{calm, "“mail” is reprocessing up to 40 Kafka records"}},
 		{
 			name: "GoingBackInAPause", sql: gap + `UPDATE losses SET decision = 'go_back'; UPDATE consumers SET paused_at = now(), paused_by = 'ann'`,
-			want: []string{"The recovery of “mail” is waiting for an operator to resume it"}, unwanted: "No action required yet",
+			want: []string{"“mail” is paused by an operator; once resumed, it will reprocess"}, unwanted: "No action required yet",
 		},
-		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00 UTC", "maildatabase commits lost"}},
+		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00", "maildatabase commits lost"}},
 		{
 			name: "DeletedRecords", sql: gap + `UPDATE losses SET from_offset = 140, deleted = 15`,
 			want: []string{"Kafka has deleted up to 15 records before “mail” read them", "topic orders, partition 0, offsets 125-139"}, unwanted: alarm,

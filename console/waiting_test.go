@@ -216,7 +216,7 @@ func TestWaiting_Lines(t *testing.T) {
 		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key_hash) VALUES (consumer_id('billing'), message_id('next'), 'next', 25)`)
 	ann := b.visit(t, "ann")
 
-	overview := ann.get("").await("Figures as of").says(http.StatusOK, calm, "are waiting for “<img>25”, “<img>24”, “<img>23” and 22 more", "26 waiting")
+	overview := ann.get("").await("Figures as of").says(http.StatusOK, calm, "waiting for 25 breakers", "The longest wait is for “<img>25”", "26 waiting")
 	waiting := overview.follow("Waiting").says(http.StatusOK, "Messages are waiting for a breaker", "“<img>25”billing unknown2", "“<img>16”", "More of the 25")
 	first := ann.get("message?q=evt_25").says(http.StatusOK, "has been waiting for “<img>25” since")
 	next := ann.get("message?q=next").says(http.StatusOK, "Their key is waiting for “<img>25”")

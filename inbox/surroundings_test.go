@@ -108,7 +108,7 @@ func TestFault_DiskFullIsNamed(t *testing.T) {
 	concerns := health.Judge(state)
 	require.Len(t, concerns, 1)
 	require.Equal(t, health.NeedsPerson, concerns[0].Severity)
-	require.Equal(t, `"shipping" cannot write: a database disk is full`, concerns[0].Summary)
+	require.Equal(t, `"shipping" cannot write: a database disk is full`, concerns[0].Summary())
 	require.Contains(t, concerns[0].Error, "could not extend file")
 
 	state.At = state.At.Add(5 * time.Minute)

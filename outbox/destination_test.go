@@ -303,7 +303,7 @@ func TestDestination_TypoBindsNothing(t *testing.T) {
 			require.Equal(t, "kafka orders", b.remembered(t))
 			issue := b.awaitWrongDestination(t, 1)
 			require.Equal(t, health.NeedsPerson, issue.Severity)
-			require.Equal(t, `the outbox has another destination, so relay "mistyped" stopped publishing`, issue.Summary)
+			require.Equal(t, `the outbox has another destination, so relay "mistyped" stopped publishing`, issue.Summary())
 			require.Contains(t, issue.Error, `the outbox publishes to "kafka orders", but this relay to "kafka ordres"`)
 			require.NoError(t, mistyped.Ready(t.Context()))
 

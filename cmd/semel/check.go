@@ -191,7 +191,7 @@ func printConcern(w io.Writer, found *health.Concern) {
 	detail := func(name, text string) {
 		output.Wrap(w, fmt.Sprintf("%*s%-7s", indent, "", name+":"), text)
 	}
-	output.Wrap(w, fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary)
+	output.Wrap(w, fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary())
 	// Held means that messages wait for an account's circuit breaker or rate limit. Its Since is not the start
 	// of the concern, because it advances as the oldest messages are handled.
 	if found.Kind == health.Held {
@@ -205,7 +205,7 @@ func printConcern(w io.Writer, found *health.Concern) {
 	if found.Error != "" {
 		detail("error", found.Error)
 	}
-	detail("do", found.Action)
+	detail("do", found.Action())
 }
 
 // concernObject returns the JSON form of a concern. An unknown count is null.
@@ -217,8 +217,8 @@ func concernObject(c health.Concern) output.Object {
 	o.PutText("unit", c.Unit)
 	o.PutText("consumer", c.Consumer)
 	o.PutTime("since", c.Since)
-	o.PutText("summary", c.Summary)
+	o.PutText("summary", c.Summary())
 	o.PutText("error", c.Error)
-	o.PutText("do", c.Action)
+	o.PutText("do", c.Action())
 	return o
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -88,7 +87,7 @@ func summaryCells(s *health.Summary) []any {
 	switch {
 	case pause.Paused():
 		state, since = "paused", output.Time(pause.Since)
-	case strings.HasPrefix(condition, "paused"):
+	case s.IsSelfPaused():
 		state = "self-paused"
 	}
 	return []any{pause.Consumer, state, since, pause.By, pause.Reason, condition, s.Waiting, s.OpenLetters}

@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
@@ -175,20 +176,11 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 	err = d.withDatabase(ctx, func(conn *pgx.Conn) error {
 		cmd.Buckets = func() []doctor.Finding { return d.examineBuckets(ctx, conn) }
 		cmd.CallKeys = func() []doctor.Finding { return d.examineCallKeys(ctx, conn) }
-		cmd.Concerns = func() []doctor.Finding { return d.examineConcerns(ctx) }
+		cmd.Overview = func() (*health.Overview, error) { return readOverview(ctx, d.invocation) }
 		findings, consumers = doctor.ForCommand(ctx, conn, d.schema, cmd)
 		return nil
 	})
 	return append([]doctor.Finding{found}, findings...), consumers, err
-}
-
-// examineConcerns returns the problems that semel check would report, such as open dead letters, as findings.
-func (d *doctorCommand) examineConcerns(ctx context.Context) []doctor.Finding {
-	o, err := readOverview(ctx, d.invocation)
-	if err != nil {
-		return []doctor.Finding{doctor.QueryFailed("concern", "", err)}
-	}
-	return doctor.Concerns(o.Concerns, d.consumer)
 }
 
 // examineBuckets checks that each bucket, a fixed share of a topic's messages, belongs to exactly one

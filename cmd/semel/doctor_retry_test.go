@@ -31,8 +31,8 @@ func TestDoctor_RetryTimesAndBlockedKeys(t *testing.T) {
 		cfg.Schema, cfg.Logger = db.Schema, slog.New(slog.DiscardHandler)
 		in, err := inbox.New(db.Pool, name, fail, cfg)
 		require.NoError(t, err)
-		for i := range 22 {
-			_, err = in.Process(t.Context(), &handler.Message{ID: fmt.Sprint("evt_", i), Key: fmt.Append(nil, "\x1baccount-", i)})
+		for i := range 44 {
+			_, err = in.Process(t.Context(), &handler.Message{ID: fmt.Sprint("evt_", i), Key: fmt.Append(nil, "\x1baccount-", i%22)})
 			require.NoError(t, err)
 		}
 	}

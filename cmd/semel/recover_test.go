@@ -171,12 +171,12 @@ func TestDoctor_Losses(t *testing.T) {
 
 	text, code := examine()
 	require.Equal(t, 2, code)
-	require.Contains(t, text, `problem lost commits, consumer "shipping": the database lost the committed writes of up to 41 Kafka records, processed since 2026-03-01T10:00:05Z`)
-	require.Contains(t, text, `problem lost commits, consumer "billing": the database lost the writes of messages acknowledged between 2026-03-01T09:58:00Z and 2026-03-01T10:01:10Z`)
+	require.Contains(t, text, `problem lost commits, consumer "shipping": "shipping" is paused: the database lost the committed writes of up to 41 Kafka records (since 2026-03-01T10:00:05Z)`)
+	require.Contains(t, text, `problem lost commits, consumer "billing": "billing" lost the messages from 2026-03-01T09:58:00Z to 2026-03-01T10:01:10Z`)
 
 	mustRun(t, db, "recover", "-yes")
 	text, _ = examine("-consumer", "shipping")
-	require.Contains(t, text, `warning lost commits, consumer "shipping": up to 41 Kafka records`)
+	require.Contains(t, text, `warning lost commits, consumer "shipping": "shipping" is reprocessing up to 41 Kafka records`)
 	require.NotContains(t, text, "billing")
 }
 

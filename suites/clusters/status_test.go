@@ -38,7 +38,7 @@ func watchStatus(t *testing.T, d *database) *status {
 			concerns := health.Judge(s.read())
 			for i := range concerns {
 				if c := &concerns[i]; c.Severity == health.NeedsPerson {
-					alarms[c.Kind] = c.Summary + ": " + c.Error
+					alarms[c.Kind] = c.Summary() + ": " + c.Error
 				}
 			}
 			select {

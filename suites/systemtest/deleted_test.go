@@ -116,7 +116,7 @@ func (b *lossBundle) requireDeleted(t *testing.T, n int) {
 	var reports []string
 	for _, c := range health.Judge(health.NewStore(b.Schema).Read(t.Context(), b.Pool)) {
 		if c.Severity == health.NeedsPerson {
-			reports = append(reports, c.Summary)
+			reports = append(reports, c.Summary())
 		}
 	}
 	want := fmt.Sprintf("Kafka has deleted up to %d records before %q read them: topic %s, partition 0, offsets %d-%d", n, consumer, b.topic.Name, lossRound, lossRound+n-1)

@@ -2,6 +2,7 @@
 # Each runbook_url leads to the steps for its alert. Replace the start of that address if you host the manual yourself.
 groups:
   # Semel decides what requires action, so these alerts agree with the console and with "semel check".
+  # They leave the advice to those two, which know the details of each issue.
   - name: semel
     interval: 30s
     rules:
@@ -22,7 +23,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-database-has-lost-commits
           summary: Database commits of {{ $labels.consumer }} were lost in a failover or restore, or its Kafka topic ID changed.
           action: >-
-            Run "semel recover". It shows the lost messages, and how to get them back.
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelRecordsDeleted
         expr: max by (job, consumer, topic) (semel_backlog_deleted_records) > 0
@@ -31,7 +32,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#kafka-has-deleted-unread-records
           summary: Kafka has deleted up to {{ $value }} records of {{ $labels.topic }} before {{ $labels.consumer }} read them.
           action: >-
-            Run "semel recover". It lists their offsets. Resend them, then run "semel recover -accept -consumer NAME".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelConsumerStopped
         expr: max by (job, consumer) (job:semel_concerns:held{kind="stopped"})
@@ -40,7 +41,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-does-not-run
           summary: Consumer {{ $labels.consumer }} is not running, and its backlog is unknown.
           action: >-
-            Start it. If it was removed or renamed, run "semel consumer retire".
+            Run "semel check", or open the console. Both say what to do.
 
       # The concern appears 3 minutes after the first failure. A "for" would delay the alert beyond 5 minutes.
       - alert: SemelMessagesFailing
@@ -50,8 +51,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-wait-for-a-retry
           summary: Messages of {{ $labels.consumer }} keep failing.
           action: >-
-            Run "semel inbox list" and read the errors. If they began with a deployment, roll it back. Then run "semel
-            inbox run-now".
+            Run "semel check", or open the console. Both say what to do.
 
       # These concerns also take up to 3 minutes.
       - alert: SemelMessagesWithoutEffect
@@ -61,7 +61,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-have-no-effect
           summary: Consumer {{ $labels.consumer }} is skipping, dropping or rejecting messages ({{ $labels.kind }}).
           action: >-
-            Run "semel check". It says why the messages are skipped, dropped or rejected, and what to do.
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelOrderNotKept
         expr: max by (job, consumer) (job:semel_concerns:held{kind="unordered"})
@@ -71,7 +71,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-order-is-not-kept
           summary: Consumer {{ $labels.consumer }} may process messages out of order.
           action: >-
-            Run "semel check". It says whether the keys or the source are the cause, and what to do.
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelCommitsUnwatched
         expr: max by (job, consumer) (job:semel_concerns:held{kind="unwatched"})
@@ -81,7 +81,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-role-lacks-a-privilege
           summary: Consumer {{ $labels.consumer }} cannot detect lost database commits.
           action: >-
-            Run "semel check" and fix the error. For a missing privilege, run the output of "semel migrate grants".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelConsumerLagging
         expr: max by (job, consumer) (job:semel_concerns:held{kind="lagging"})
@@ -91,7 +91,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
           summary: Consumer {{ $labels.consumer }} is lagging.
           action: >-
-            Run "semel check" for the size of the backlog. Add workers or processes, or find out why the handler is slow.
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelConsumerWaits
         expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"outage|rejected|stalled|too_old|disk_full|unscheduled|source_refused"})
@@ -101,7 +101,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
           summary: Consumer {{ $labels.consumer }} has messages waiting ({{ $labels.kind }}).
           action: >-
-            Run "semel check". It names the dependency or the error, and what to do.
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelAccountsWait
         expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"held|shared_breaker"})
@@ -111,7 +111,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-wait-for-an-account
           summary: Consumer {{ $labels.consumer }} has messages waiting for a provider's rate limit or circuit breaker ({{ $labels.kind }}).
           action: >-
-            Run "semel status". It names the accounts, or the setting to change.
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelPauseForgotten
         expr: max by (job, consumer) (job:semel_concerns:held{kind="paused"})
@@ -121,7 +121,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-must-stop-for-a-while
           summary: An operator paused {{ $labels.consumer }} long ago.
           action: >-
-            Run "semel check" for the name and the reason. Once the reason no longer applies, run "semel consumer resume".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelStoredMessagesWait
         expr: max by (job, consumer) (job:semel_concerns:held{kind="no_worker"})
@@ -131,7 +131,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
           summary: Stored messages of {{ $labels.consumer }} are waiting for a worker.
           action: >-
-            Run "semel inbox status". Start a process that calls Run or Work, or add workers.
+            Run "semel check", or open the console. Both say what to do.
 
       # If no process reports the concerns of a consumer, the count of its own processes raises the alert.
       - alert: SemelKeysBlocked
@@ -147,8 +147,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-key-is-blocked
           summary: Consumer {{ $labels.consumer }} has blocked keys, whose later messages are waiting.
           action: >-
-            Run "semel doctor" for the keys. Replay or discard their dead letters, or fix the cause and run "semel inbox
-            run-now".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelDeadLetters
         expr: max by (job, consumer) (job:semel_concerns:held{kind="dead_letters"})
@@ -158,8 +157,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#there-are-dead-letters
           summary: Consumer {{ $labels.consumer }} has open dead letters.
           action: >-
-            Run "semel dlq list". Fix the cause, then run "semel dlq replay" or "semel dlq discard".
-            For the reason call_unknown, first run "semel calls resolve".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelCallsUnknown
         expr: max by (job, consumer) (job:semel_concerns:held{kind="unknown_calls"})
@@ -169,7 +167,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-call-has-an-unknown-outcome
           summary: Consumer {{ $labels.consumer }} has calls with an unknown outcome.
           action: >-
-            Run "semel calls list". Look up each idempotency key at the provider, then run "semel calls resolve".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelEventsNotPublished
         expr: |
@@ -181,8 +179,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#events-are-not-published
           summary: Outbox events in state {{ $labels.state }} are not being published.
           action: >-
-            Run "semel outbox status". If it lists no relay, start one. Otherwise restore the broker, or read the errors
-            in "semel outbox list -state waiting".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelEventsQuarantined
         expr: max by (job) (job:semel_concerns:held{kind="quarantine"})
@@ -192,8 +189,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#an-event-is-quarantined
           summary: Events are quarantined. By default, later events of their aggregates wait.
           action: >-
-            Run "semel outbox list -quarantined". Fix the cause, then run "semel outbox retry" or "semel outbox
-            discard".
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelVacuumBehind
         expr: max by (job, kind) (job:semel_concerns:held{kind=~"old_snapshot|wraparound"})
@@ -203,7 +199,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#vacuum-is-behind
           summary: PostgreSQL vacuum is behind ({{ $labels.kind }}).
           action: >-
-            Run "semel check". It names the session or the database, and what to do.
+            Run "semel check", or open the console. Both say what to do.
 
       # A newer library may know more kinds than this file.
       - alert: SemelOtherConcern
@@ -219,7 +215,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#what-needs-a-person
           summary: Action required for {{ $labels.subject }} ({{ $labels.kind }}).
           action: >-
-            Run "semel check". It says what is wrong, and what to do.
+            Run "semel check", or open the console. Both say what to do.
 
       - alert: SemelBacklogUnreadable
         expr: max by (job, table) (semel_backlog_up) == 0
@@ -253,8 +249,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#many-dead-letters-have-one-cause
           summary: Consumer {{ $labels.consumer }} wrote more than 100 dead letters in 5 minutes.
           action: >-
-            Run "semel dlq list" and read the errors. If they began with a deployment, roll it back. Then replay the
-            dead letters.
+            Run "semel status", or open the console. Both say what to do.
 
       - alert: SemelConsumerPaused
         expr: max by (job, consumer, cause) (semel_consumer_paused{cause!="operator"}) > 0
@@ -264,8 +259,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
           summary: Consumer {{ $labels.consumer }} is paused ({{ $labels.cause }}).
           action: >-
-            Read the log line "intake paused". Restore the database or the dependency, and the consumer resumes. For
-            stalled, fix the logged error. For too_old, restore the offsets and restart.
+            Read the log line "intake paused". If the database is available, "semel check" says what to do.
 
       - alert: SemelHandlerStuck
         expr: sum by (job, consumer) (semel_consumer_stuck) > 0

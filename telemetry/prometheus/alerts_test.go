@@ -41,6 +41,9 @@ func TestAlerts_AreComplete(t *testing.T) {
 	for _, rule := range rules {
 		name, rule := strings.Fields(rule)[0], strings.Join(strings.Fields(rule), " ")
 		require.Regexp(t, `summary: \w.* action: >- \w`, rule)
+		if strings.Contains(rule, "semel_concerns") {
+			require.Contains(t, rule, `action: >- Run "semel check", or open the console. Both say what to do.`, "%s has advice of its own", name)
+		}
 		section := regexp.MustCompile(`runbook_url: \S+/runbook.md#(\S+)`).FindStringSubmatch(rule)
 		require.NotNil(t, section, "%s has no link", name)
 		require.Contains(t, strings.ToLower(runbook), "\n## "+strings.ReplaceAll(section[1], "-", " ")+"\n", name)

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
@@ -31,8 +32,9 @@ type Command struct {
 	// The command supplies the checks that open further connections. All are required.
 	//   - Buckets checks that each bucket of a topic belongs to exactly one database.
 	//   - CallKeys checks that different calls to providers do not share an idempotency key.
-	//   - Concerns returns the problems that semel check would report, such as open dead letters.
-	Buckets, CallKeys, Concerns func() []Finding
+	//   - Overview reads the state that semel check judges.
+	Buckets, CallKeys func() []Finding
+	Overview          func() (*health.Overview, error)
 }
 
 // ForCommand runs the checks of semel doctor on conn. It also returns the consumers, for the checks of brokers.
@@ -115,11 +117,9 @@ func (e *exam) run(ctx context.Context, program scope) []Finding {
 		{command, func() []Finding { return e.readSources(ctx) }},
 		{command | console, func() []Finding { return Retries(consumers) }},
 		{command | console, func() []Finding { return DeadLetters(consumers) }},
-		{command | needsTables, func() []Finding { return Losses(ctx, db, schema, e.cmd.Consumer) }},
 		{command | needsTables, e.cmd.Buckets},
 		{command | needsTables, e.cmd.CallKeys},
-		{command | needsTables, e.cmd.Concerns},
-		{command | needsTables, func() []Finding { return BlockedKeys(ctx, db, schema, consumers) }},
+		{command | needsTables, e.judged},
 		{command | needsTables, func() []Finding { return InboxBacklogs(ctx, db, schema, consumers) }},
 		{command | console | needsTables, func() []Finding { return ProviderRetentions(ctx, db, schema, consumers) }},
 		{command | needsTables, func() []Finding { return BareIDs(ctx, db, schema, consumers) }},

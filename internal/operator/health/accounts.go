@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -95,18 +94,17 @@ func (c *Consumer) splitLines() (down, rest Lines) {
 // Named returns the first lines, which a text for operators lists by name.
 func (ls *Lines) Named() []Line { return ls.List[:min(len(ls.List), maxNamedLines)] }
 
-// Unnamed counts the lines that [Lines.Named] leaves out.
-func (ls *Lines) Unnamed() int { return len(ls.List) - len(ls.Named()) }
-
-func (ls *Lines) names() string {
-	var names []string
-	for _, l := range ls.Named() {
-		names = append(names, fmt.Sprintf("%.255q", l.Breaker))
+func (ls *Lines) names() (s Sentence) {
+	for i, l := range ls.Named() {
+		if i > 0 {
+			s = append(s, ", ")
+		}
+		s = append(s, Name(l.Breaker))
 	}
-	if ls.Unnamed() > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), ls.Unnamed())
+	if more := len(ls.List) - len(ls.Named()); more > 0 {
+		s = append(s, " and ", Count{N: int64(more), AtLeast: ls.HasMore}, " more")
 	}
-	return strings.Join(names, ", ")
+	return s
 }
 
 // Growth is the change of a line's size between two calls of [Store.Read]. It is unknown if Over is 0.

@@ -28,7 +28,7 @@ func TestJudge_NamesEachAccountThatIsDown(t *testing.T) {
 
 		require.Equal(t, want, fmt.Sprint(judged(t, state)))
 		found := health.Judge(state)
-		require.Contains(t, found[0].Summary, `"a", "b", "c" and 2 more`)
+		require.Contains(t, found[0].Summary(), `"a", "b", "c" and 2 more`)
 		require.Equal(t, []int64{10, 100}, []int64{found[0].Count.N, found[1].Count.N})
 		require.Equal(t, []string{"down", "limited"}, []string{state.Accounts()[4].State, state.Accounts()[5].State})
 		state.OutagesCut = true

@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -134,59 +133,53 @@ func ofAlarm(kind Kind, c *Consumer, a *Alarm, noun string) Concern {
 
 func untyped(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(Untyped, c, a, "message")
-	found.Summary = c.quoted() + " is skipping messages that have no type"
-	found.Action = "pause the consumer, because skipped messages are not retried; then set the type in the producer, or in a middleware before the Mux"
+	found.Title = Sentence{c.quoted(), " is skipping messages that have no type"}
 	return found
 }
 
 func noEffect(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(NoEffect, c, a, "message")
-	found.Summary, found.Error = c.quoted()+" is receiving messages, but is skipping or dropping all of them", a.Reason
-	found.Action = "compare the producer's types, ids and versions with the consumer's code; if a type is skipped on purpose, give it a route to handler.Skip"
+	found.Title, found.Error = Sentence{c.quoted(), " is receiving messages, but is skipping or dropping all of them"}, a.Reason
 	if a.Subject != "" {
-		found.Summary = fmt.Sprintf("%s is dropping every event from endpoint %s", c.quoted(), a.Subject)
-		found.Action = "compare the events that the provider sends with the endpoint's Types, RequireLive and StripeSandbox, then ask the provider to resend the dropped ones"
+		found.Title = Sentence{c.quoted(), " is dropping every event from endpoint ", Value(a.Subject)}
+		found.situation = ofEndpoint
 	}
 	return found
 }
 
 func refused(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(Refused, c, a, "request")
-	found.Summary, found.Error = fmt.Sprintf("%s is rejecting every request to endpoint %s", c.quoted(), a.Subject), a.Reason
-	found.Action = "if the provider lists failed deliveries, check the endpoint's secret, limits, proxy and log, then ask the provider to resend them"
+	found.Title, found.Error = Sentence{c.quoted(), " is rejecting every request to endpoint ", Value(a.Subject)}, a.Reason
 	return found
 }
 
 func diskFull(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(DiskFull, c, a, "write")
-	found.Summary, found.Error = c.quoted()+" cannot write: a database disk is full", a.Detail
-	found.Action = "free or add space, before the waiting messages use up their attempts"
+	found.Title, found.Error = Sentence{c.quoted(), " cannot write: a database disk is full"}, a.Detail
 	return found
 }
 
 func keyless(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(Unordered, c, a, "message")
-	found.Summary = c.quoted() + " is receiving only messages without a key, so Strict ordering has no effect"
-	found.Action = "make the producer send a key, as the Kafka record's key or the header message-key, or set inbox.Config.Key; if their order does not matter, use BestEffort ordering"
+	found.Title = Sentence{c.quoted(), " is receiving only messages without a key, so Strict ordering has no effect"}
+	found.situation = noKeys
 	return found
 }
 
 func unordered(c *Consumer, a *Alarm) Concern {
 	return Concern{
 		Kind: Unordered, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "source", Error: a.Detail, Growing: true,
-		Summary: fmt.Sprintf("%s may receive messages out of order (%s)", c.quoted(), a.Subject),
-		Action:  "fix the cause, then check the effects that depend on the order",
+		Title: Sentence{c.quoted(), " may receive messages out of order (", Value(a.Subject), ")"},
 	}
 }
 
 func unwatched(c *Consumer, a *Alarm) Concern {
 	found := Concern{
 		Kind: Unwatched, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "check", Error: a.Detail,
-		Summary: c.quoted() + " cannot detect lost database commits",
-		Action:  "fix the error; for a missing privilege, apply the output of semel migrate grants",
+		Title: Sentence{c.quoted(), " cannot detect lost database commits"},
 	}
 	if a.Subject != "" {
-		found.Summary += " (" + a.Subject + ")"
+		found.Title = append(found.Title, " (", Value(a.Subject), ")")
 	}
 	return found
 }
@@ -194,16 +187,14 @@ func unwatched(c *Consumer, a *Alarm) Concern {
 func unscheduled(c *Consumer, a *Alarm) Concern {
 	return Concern{
 		Kind: Unscheduled, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "schedule", Error: a.Detail,
-		Summary: c.quoted() + " cannot check the timer of its schedule, so its runs might not start",
-		Action:  "fix the error; for a missing privilege, apply the output of semel migrate grants",
+		Title: Sentence{c.quoted(), " cannot check the timer of its schedule, so its runs might not start"},
 	}
 }
 
 func sourceRefused(c *Consumer, a *Alarm) Concern {
 	return Concern{
 		Kind: SourceRefused, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "source", Error: a.Detail,
-		Summary: "a process of " + c.quoted() + " is not reading its source, because that has refused to start",
-		Action:  "do what the error says, then restart the process",
+		Title: Sentence{"a process of ", c.quoted(), " is not reading its source, because that has refused to start"},
 	}
 }
 
@@ -220,8 +211,7 @@ func (s *State) standstillOf(c *Consumer) *Alarm {
 
 func standstill(c *Consumer, a *Alarm) Concern {
 	return Concern{
-		Kind: Failing, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1, AtLeast: true}, Unit: "failing", Error: a.Detail, Growing: true,
-		Summary: c.quoted() + " is serial, and a failing message is blocking all later ones",
-		Action:  "fix the cause, or make the handler return handler.Permanent for this message; a restart retries it at once",
+		Kind: Failing, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1, AtLeast: true}, Unit: "failing", Error: a.Detail, Growing: true, situation: serial,
+		Title: Sentence{c.quoted(), " is serial, and a failing message is blocking all later ones"},
 	}
 }

@@ -66,16 +66,6 @@ const (
 	WrongDestination Kind = "wrong_destination" // a relay has stopped, because the outbox has another destination
 )
 
-// Kinds returns all kinds.
-func Kinds() []Kind {
-	return []Kind{
-		LostCommits, Resend, GoingBack, Deleted, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
-		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
-		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, SharedBreaker, StoppedEvents, Unscheduled,
-		WrongDestination, SourceRefused,
-	}
-}
-
 // Severity says whether a person must act. Its text never changes, like that of a [Kind].
 type Severity string
 
@@ -112,11 +102,16 @@ type Concern struct {
 
 	// Count is the size of the concern, and Unit says what it counts, as in "12 waiting". Unit is a value in
 	// JSON, so it never changes. People read [Concern.UnitText].
-	Count Count
-	Unit  string
+	Count    Count
+	Unit     string
+	unitText string // empty if people read Unit too
 
-	// Summary says what is wrong, and Action what to do. Each is a sentence without its full stop.
-	Summary, Action string
+	// Title says what is wrong. Detail continues it, and may be empty.
+	Title, Detail Sentence
+
+	// situation selects the row of [Concern.Advice]. number is the seq or the id that its command takes.
+	situation situation
+	number    int64
 
 	// Error is the text of a typical error, or empty.
 	Error string
@@ -144,29 +139,23 @@ type Concern struct {
 }
 
 // UnitText returns the text that people read after the count.
-func (c *Concern) UnitText() string {
-	switch c.Unit {
-	case "to read again":
-		return "to reprocess"
-	case "span to resend":
-		return "time range to resend"
-	case "held up":
-		return "blocked"
-	case "a minute":
-		return "per minute"
+func (c *Concern) UnitText() string { return cmp.Or(c.unitText, c.Unit) }
+
+// Summary returns the title and the detail as plain text.
+func (c *Concern) Summary() string {
+	if len(c.Detail) == 0 {
+		return c.Title.String()
 	}
-	return c.Unit
+	return Sentence{c.Title, "; ", c.Detail}.String()
 }
+
+// Action returns the advice as plain text.
+func (c *Concern) Action() string { return c.Advice().String() }
 
 // IsLoss reports whether effects of acknowledged messages are missing, and a person must act. A consumer that
 // has paused because its Kafka topic has a new id also has the kind [LostCommits], but has lost no commit.
 func (c *Concern) IsLoss() bool {
-	return c.Kind == LostCommits && !c.IsTopicInDoubt() || c.Kind == Resend
-}
-
-// IsTopicInDoubt reports whether a person must say if a Kafka topic was recreated.
-func (c *Concern) IsTopicInDoubt() bool {
-	return c.Loss != nil && c.Loss.State == lostcommits.TopicInDoubt
+	return c.Kind == LostCommits && c.situation != topicInDoubt || c.Kind == Resend
 }
 
 // Compare orders concerns by urgency. Within a severity, lost commits come first. Blocked keys
@@ -216,8 +205,8 @@ func (c Count) String() string {
 	return strconv.FormatInt(c.N, 10)
 }
 
-// of returns the count with a regular noun, such as "at least 12 events".
-func (c Count) of(noun string) string { return c.String() + " " + c.unit(noun) }
+// Of returns the count with a regular noun, such as "at least 12 events".
+func (c Count) Of(noun string) string { return c.String() + " " + c.unit(noun) }
 
 func (c Count) unit(noun string) string {
 	if c.N == 1 {

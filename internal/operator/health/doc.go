@@ -4,11 +4,12 @@
 //
 //	overview := health.Summarize(health.NewStore(schemaName).Read(ctx, pool))
 //	for _, c := range overview.Concerns {
-//		fmt.Println(c.Severity, c.Summary)
+//		fmt.Println(c.Severity, c.Summary(), c.Action())
 //	}
 //
 // [Store.Read] only reads. [Judge] and [Summarize] are pure functions, and all thresholds stand
-// in thresholds.go. A part that cannot be read becomes a concern of the kind [Unreadable].
+// in thresholds.go. advice.go has the advice for each kind.
+// A part that cannot be read becomes a concern of the kind [Unreadable].
 //
 // # When a concern needs a person
 //

@@ -35,14 +35,14 @@ func nameHalt(c *Consumer, concerns []Concern) {
 		found := &concerns[i]
 		switch {
 		case found.Kind == Failing && (found.Severity == Recovering || found.Count.N > 0): // otherwise none is stored
-			found.Summary = "failed messages of " + c.quoted() + " are waiting"
+			found.Title = Sentence{"failed messages of ", c.quoted(), " are waiting"}
 		case found.Kind == Held, found.Kind == Outage && len(found.Lines.List) > 0:
-			found.Summary = "messages of " + c.quoted() + " are waiting for " + found.Lines.names()
+			found.Title = Sentence{"messages of ", c.quoted(), " are waiting for ", found.Lines.names()}
 		case found.Kind != Outage && found.Kind != Rejected:
 			continue
 		}
-		found.Halted = true
-		found.Summary += ", and the consumer is " + halt
-		found.Action = "fix the cause, then start or resume the consumer; until then, its messages keep waiting"
+		found.Halted, found.Detail = true, nil
+		found.Title = append(found.Title, ", and the consumer is ", halt)
+		found.situation = halted
 	}
 }

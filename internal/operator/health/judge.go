@@ -35,7 +35,7 @@ func Judge(s *State) []Concern {
 	return j.found
 }
 
-// judge collects the concerns of a state. wording.go has their sentences.
+// judge collects the concerns of a state. wording.go describes them.
 type judge struct {
 	*State
 	found []Concern
@@ -104,7 +104,7 @@ func (j *judge) progress(c *Consumer) {
 		return
 	}
 	if c.Blocked.Behind > 0 {
-		j.add(NeedsPerson, j.blockedKeys(c))
+		j.add(NeedsPerson, j.BlockedKeys(c))
 	}
 	j.lines(c)
 	j.sharedBreaker(c)

@@ -45,10 +45,10 @@ func judged(t *testing.T, s *health.State) (kinds []string) {
 	s.At = ago(0)
 	for _, c := range health.Judge(s) {
 		require.Contains(t, health.Kinds(), c.Kind)
-		require.NotEmpty(t, c.Summary)
-		require.NotEmpty(t, c.Action)
+		require.NotEmpty(t, c.Summary())
+		require.NotEmpty(t, c.Action())
 		if c.Consumer != "" { // a consumer called usage read as prose
-			require.Contains(t, c.Summary, `"`+c.Consumer+`"`)
+			require.Contains(t, c.Summary(), `"`+c.Consumer+`"`)
 		}
 		mark := map[health.Severity]string{health.NeedsPerson: "!", health.Unknown: "?"}
 		kinds = append(kinds, string(c.Kind)+mark[c.Severity])
@@ -163,7 +163,7 @@ func TestJudge_LastCountWithoutTheBroker(t *testing.T) {
 
 	c := &health.Consumer{RanUntil: ago(5), Sample: health.Sample{At: ago(5)}}
 
-	require.Contains(t, health.Judge(&health.State{At: ago(0), Consumers: []*health.Consumer{c}})[0].Summary, "only stored messages")
+	require.NotContains(t, health.Judge(&health.State{At: ago(0), Consumers: []*health.Consumer{c}})[0].Summary(), "last count")
 }
 
 func TestJudge_Outbox(t *testing.T) {

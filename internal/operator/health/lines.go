@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -147,11 +146,11 @@ func held(c *Consumer, lines Lines) Concern {
 	oldest := lines.List[0]
 	found := Concern{
 		Kind: Held, Consumer: c.Name, Since: oldest.Since, Count: lines.Messages(), Unit: "waiting", Lines: lines,
-		Summary: fmt.Sprintf("%s has messages waiting for %.255q", c.quoted(), oldest.Breaker),
-		Action:  "semel inbox accounts shows whether this backlog is growing; if so, check that account at its provider, or ask for a higher rate limit; waiting does not count as an attempt",
+		Title: Sentence{c.quoted(), " has messages waiting for ", Name(oldest.Breaker)},
 	}
 	if n := lines.Count(); n.N > 1 {
-		found.Summary = fmt.Sprintf("%s has messages waiting for %s; the longest wait is for %.255q", c.quoted(), n.of("breaker"), oldest.Breaker)
+		found.Title = Sentence{c.quoted(), " has messages waiting for ", n.Of("breaker")}
+		found.Detail = Sentence{"the longest wait is for ", Name(oldest.Breaker)}
 	}
 	return c.nameSole(found, lines.List[:1]) // the longest wait decides whether this concern needs a person
 }
@@ -165,20 +164,23 @@ func (c *Consumer) nameSole(found Concern, lines []Line) Concern {
 		return found
 	}
 	l := &lines[i]
+	doubt := l.Doubt()
 	found.InDoubt, found.Error = l, open[l.Breaker].Error
-	found.Summary = fmt.Sprintf("%s has messages waiting for %s; only message %.255q is available as the half-open probe of %.255q, so either that message or the provider may be at fault",
-		c.quoted(), found.Lines.names(), l.Sole.ID, l.Breaker)
-	found.Action = fmt.Sprintf("check the provider; if it works and only this message fails, use semel inbox remove -seq %d, and the later messages of its key continue", l.Sole.Seq)
-	if len(found.Lines.List) > 1 {
-		found.Action += "; semel inbox accounts lists the other accounts"
-	}
+	found.Title, found.Detail = Sentence{c.quoted(), " has messages waiting for ", found.Lines.names()}, doubt.Detail
+	found.situation, found.number = doubt.situation, doubt.number
 	return found
+}
+
+// Doubt returns the detail and the advice for a line that is in doubt: see [Line.IsInDoubt].
+func (l Line) Doubt() *Concern {
+	return &Concern{Kind: Held, situation: soleMessage, number: l.Sole.Seq, Detail: Sentence{
+		"only message ", MessageID(l.Sole.ID), " is available as the half-open probe of ", Name(l.Breaker), ", so either that message or the provider may be at fault",
+	}}
 }
 
 func shared(c *Consumer, waiting Count, since time.Time) Concern {
 	return Concern{
 		Kind: SharedBreaker, Consumer: c.Name, Since: since, Count: waiting, Unit: "waiting", Growing: true,
-		Summary: "accounts of " + c.quoted() + " are sharing one circuit breaker, and delaying each other",
-		Action:  "raise httpbreaker.Config.MaxBreakers above the number of accounts that are rate limited or unavailable at once",
+		Title: Sentence{"accounts of ", c.quoted(), " are sharing one circuit breaker, and delaying each other"},
 	}
 }

@@ -100,8 +100,8 @@ func TestJudge_NamesTheSoleMessage(t *testing.T) {
 			for _, found := range health.Judge(&health.State{At: ago(0), Consumers: []*health.Consumer{c}}) {
 				if found.InDoubt != nil {
 					naming = append(naming, found.Kind)
-					require.Contains(t, found.Summary, `only message "evt-1" is available as the half-open probe of "b", so either`)
-					require.Contains(t, found.Action, "semel inbox remove -seq 41")
+					require.Contains(t, found.Summary(), `only message "evt-1" is available as the half-open probe of "b", so either`)
+					require.Contains(t, found.Action(), "semel inbox remove -seq 41")
 					require.Equal(t, "500", found.Error)
 				}
 			}

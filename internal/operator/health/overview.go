@@ -54,59 +54,66 @@ func Summarize(s *State) *Overview {
 // Condition says in a few words what the consumer is doing, such as "running" or "not running".
 // It may contain the name of a dependency.
 func (c *Summary) Condition() string {
-	text, _ := c.condition()
+	text, _, _ := c.condition()
 	return text
 }
 
 // ConditionValue is the condition as a value in JSON, such as "runs". Scripts compare it, so it never changes.
 func (c *Summary) ConditionValue() string {
-	_, value := c.condition()
+	_, value, _ := c.condition()
 	return value
 }
 
+// IsSelfPaused reports whether the consumer's condition is a pause that it has begun by itself, for example
+// after lost commits. An operator's resume does not end such a pause.
+func (c *Summary) IsSelfPaused() bool {
+	_, _, selfPaused := c.condition()
+	return selfPaused
+}
+
 // condition returns the text for people and the value for JSON. If several cases apply, the first wins.
-func (c *Summary) condition() (text, value string) {
+func (c *Summary) condition() (text, value string, selfPaused bool) {
 	switch {
 	case c.IsRetired() && c.Handled.N == 0: // an operator has retired it, and it has not run since
-		return "retired", "retired"
+		return "retired", "retired", false
 	case c.IsDown():
-		return "not running", "does not run"
+		return "not running", "does not run", false
 	case c.Stopped(): // it is not known to be down, but no worker is recorded
-		return "possibly not running", "may not run"
+		return "possibly not running", "may not run", false
 	case len(c.Losses) == 1 && c.Losses[0].State == lostcommits.TopicInDoubt:
-		return "paused: topic ID changed", "paused: a topic has a new id"
+		return "paused: topic ID changed", "paused: a topic has a new id", true
 	case c.has(LostCommits):
-		return "paused: database commits lost", "paused: commits are lost"
+		return "paused: database commits lost", "paused: commits are lost", true
 	case len(c.Losses) > 0:
-		return "database commits lost", "has lost commits"
+		return "database commits lost", "has lost commits", false
 	case c.Operator.Paused():
-		return "paused by an operator", "paused by an operator"
+		return "paused by an operator", "paused by an operator", false
 	case c.Rejected() && c.WaitsAsAWhole(): // "as a whole": the outage may hold up more than one line
-		return "paused: credentials rejected", "paused: credentials rejected"
+		return "paused: credentials rejected", "paused: credentials rejected", true
 	case c.has(Stalled), c.has(TooOld):
-		return "paused", "paused"
+		return "paused", "paused", true
 	case c.WaitsAsAWhole():
-		return "waiting for " + dependency(c.Outage()), "waits for " + dependency(c.Outage())
+		return "waiting for " + dependency(c.Outage()), "waits for " + dependency(c.Outage()), false
 	case c.has(DiskFull):
-		return "a disk is full", "a disk is full"
+		return "a disk is full", "a disk is full", false
 	case c.needsPerson(Failing):
-		return "messages keep failing", "messages keep failing"
+		return "messages keep failing", "messages keep failing", false
 	case c.has(Refused):
-		return "rejecting webhooks", "refuses webhooks"
+		return "rejecting webhooks", "refuses webhooks", false
 	case c.has(Untyped), c.has(NoEffect):
-		return "messages have no effect", "messages have no effect"
+		return "messages have no effect", "messages have no effect", false
 	case c.lacksActivity:
-		return "unknown", "unknown"
+		return "unknown", "unknown", false
 	case c.isActive() && c.has(Failing):
-		return "running, some messages failing", "runs, some messages fail"
+		return "running, some messages failing", "runs, some messages fail", false
 	case c.isActive() && len(c.Lines.List) > 0:
-		return "running, some messages waiting", "runs, some messages wait"
+		return "running, some messages waiting", "runs, some messages wait", false
 	case c.isActive():
-		return "running", "runs"
+		return "running", "runs", false
 	case c.OnDemand:
-		return "idle", "idle"
+		return "idle", "idle", false
 	}
-	return "not reporting", "does not report"
+	return "not reporting", "does not report", false
 }
 
 // Stopped reports whether the consumer's stored messages have no worker. That is so if the consumer is down:

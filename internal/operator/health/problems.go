@@ -86,7 +86,7 @@ func (o *Overview) problemsOf(c Concern) []Problem {
 		return []Problem{p}
 	}
 	if len(causes) == 1 && causes[0].Count.N == c.Count.N && !p.of.IsStillRejected(causes[0].Cause) {
-		causes[0].Summary = c.Summary
+		causes[0].Title = c.Title
 	}
 	return causes
 }
@@ -95,15 +95,15 @@ func (o *Overview) problemsOf(c Concern) []Problem {
 func (c *Summary) ProblemOf(g *dlqstore.Group) Problem {
 	p := Problem{Cause: g, of: c, Concern: Concern{
 		Kind: DeadLetters, Severity: NeedsPerson, Consumer: c.Name, Count: Count{N: g.Count}, Unit: "dead", Since: g.First, Growing: IsGrowing(g),
-		Summary: fmt.Sprintf("%s has %s in group %s", c.quoted(), display.Count(g.Count, "open dead letter"), g.ID), Action: deadLettersAction,
+		Title: Sentence{c.quoted(), " has ", display.Count(g.Count, "open dead letter"), " in group ", g.ID},
 	}}
 	if len(g.SampleErrors) > 0 {
 		p.Error = fmt.Sprintf("%.1000s", g.SampleErrors[0])
 	}
 	if c.IsStillRejected(g) {
 		// This problem also stands for the outage. Its first letters may come from an earlier rejection.
-		p.Summary += fmt.Sprintf(", and %s is still rejecting its credentials", dependency(c.Outage()))
-		p.Action = "give the consumer valid credentials, then use semel dlq replay"
+		p.Title = append(p.Title, ", and ", Value(dependency(c.Outage())), " is still rejecting its credentials")
+		p.situation = stillRejected
 		if c.predatesRejection(g.First) {
 			p.Since = c.Outage().BeganAt
 		}

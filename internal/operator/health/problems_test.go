@@ -26,8 +26,8 @@ func TestProblems_LettersOfALastingRejection(t *testing.T) {
 	problems := health.Summarize(state).Problems()
 
 	require.Len(t, problems, 1)
-	require.Contains(t, problems[0].Summary, "4 open dead letters")
-	require.Contains(t, problems[0].Summary, "payments.example is still rejecting its credentials")
+	require.Contains(t, problems[0].Summary(), "4 open dead letters")
+	require.Contains(t, problems[0].Summary(), "payments.example is still rejecting its credentials")
 }
 
 // A consumer was retired while its messages had been failing for minutes. They still need a person, but no
@@ -41,5 +41,5 @@ func TestJudge_LastingFailuresOfARetiredConsumer(t *testing.T) {
 
 	require.Len(t, concerns, 1)
 	require.Equal(t, health.NeedsPerson, concerns[0].Severity)
-	require.Equal(t, `failed messages of "receipts" are waiting, and the consumer is retired`, concerns[0].Summary)
+	require.Equal(t, `failed messages of "receipts" are waiting, and the consumer is retired`, concerns[0].Summary())
 }

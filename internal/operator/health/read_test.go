@@ -217,7 +217,7 @@ func TestRead_SourceIsDown(t *testing.T) {
 	testkit.Await(t, "an outage", hasOutage)
 
 	found := health.Judge(read(t, b.DB))[0]
-	require.Equal(t, `"shipping" is waiting for its broker: no such topic: unknown`, fmt.Sprint(found.Summary, ": ", found.Error, ": ", found.Count))
+	require.Equal(t, `"shipping" is waiting for its broker: no such topic: unknown`, fmt.Sprint(found.Summary(), ": ", found.Error, ": ", found.Count))
 
 	source.isBack.Store(true)
 	testkit.Await(t, "the end of the outage", func() bool { return !hasOutage() })
@@ -322,7 +322,7 @@ func TestRead_MissingPrivilegeIsUnknown(t *testing.T) {
 	require.Len(t, state.Unread, 2)
 	require.False(t, state.Knows(health.PartLosses))
 	require.False(t, state.Knows(health.PartActivity))
-	require.Contains(t, health.Judge(state)[1].Action, "semel migrate grants")
+	require.Contains(t, health.Judge(state)[1].Action(), "semel migrate grants")
 }
 
 // The pool has the default settings, whose prepared statements this pooler would mix up.

@@ -31,15 +31,13 @@ func (j *judge) vacuum(v *Vacuum) {
 	if v.Holder != "" {
 		j.add(NeedsPerson, Concern{
 			Kind: OldSnapshot, Count: Count{N: 1}, Unit: "snapshot", Growing: true,
-			Summary: fmt.Sprintf("%s has held a snapshot for over %.0f hours, so vacuum cannot remove the rows deleted since then", v.Holder, oldSnapshotAfter.Hours()),
-			Action:  "let it finish if it is a backup, and otherwise end it; until then, the tables keep growing",
+			Title: Sentence{Value(v.Holder), " has held a snapshot for over ", oldSnapshotAfter.Hours(), " hours, so vacuum cannot remove the rows deleted since then"},
 		})
 	}
 	if v.Age >= wraparoundAge {
 		j.add(NeedsPerson, Concern{
 			Kind: Wraparound, Count: Count{N: v.Age}, Unit: "transactions", Growing: true,
-			Summary: fmt.Sprintf("database %s is %d transactions old, and near 2.1 billion the server refuses all writes to prevent a wraparound", v.Database, v.Age),
-			Action:  "end old transactions and drop unused replication slots, then run VACUUM in that database",
+			Title: Sentence{"database ", Value(v.Database), " is ", v.Age, " transactions old, and near 2.1 billion the server refuses all writes to prevent a wraparound"},
 		})
 	}
 }

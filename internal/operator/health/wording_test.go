@@ -27,8 +27,8 @@ func TestWording_MissingTopic(t *testing.T) {
 
 	require.Len(t, concerns, 2)
 	for _, c := range concerns {
-		require.Contains(t, c.Action, "mistyped", c.Kind)
-		require.NotContains(t, c.Summary, "cannot reach")
+		require.Contains(t, c.Action(), "mistyped", c.Kind)
+		require.NotContains(t, c.Summary(), "cannot reach")
 	}
 }
 
@@ -44,7 +44,7 @@ func TestWording_KeyBlockedByUnknownCall(t *testing.T) {
 
 	require.Len(t, concerns, 2)
 	for _, c := range concerns {
-		require.Contains(t, c.Action, "semel calls resolve", c.Kind)
+		require.Contains(t, c.Action(), "semel calls resolve", c.Kind)
 	}
 }
 
@@ -62,7 +62,7 @@ func TestWording_FailingEventsArePartOfTheBacklog(t *testing.T) {
 		}
 		byKind := map[health.Kind]string{}
 		for _, c := range health.Judge(&health.State{At: ago(0), Outbox: outbox}) {
-			byKind[c.Kind] = c.Summary
+			byKind[c.Kind] = c.Summary()
 		}
 		return byKind
 	}
