@@ -46,7 +46,7 @@ func newClient(ctx context.Context, m *member, opts []kgo.Opt) (*kgo.Client, err
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.lost(p) }),
 		kgo.OnOffsetsFetched(m.offsetsFetched),
 		kgo.AdjustFetchOffsetsFn(m.pinStarts),
-		kgo.WithHooks(&m.logins, &m.steps),
+		kgo.WithHooks(&m.logins, &m.steps, &m.throttle),
 	})
 	client, err := kgo.NewClient(all...)
 	if err != nil {

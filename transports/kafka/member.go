@@ -59,6 +59,9 @@ type member struct {
 	// steps holds the failures that may keep the member from reading: see unread.go.
 	steps steps
 
+	// throttle tells the checks of watch whether a quota explains their timeout.
+	throttle throttle
+
 	// wasUnread is set if the last [member.checkReading] has found a failure. Only watch uses it.
 	wasUnread bool
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,7 +49,11 @@ func (l *lastError) get() error {
 // unless the previous check has failed too, because an election or a rebalance fails a step for a moment.
 // [member.watch] calls it periodically.
 func (m *member) checkReading(ctx context.Context) error {
+	began := time.Now()
 	err := m.findUnread(ctx)
+	if m.throttle.explains(err, began) {
+		return nil
+	}
 	lasts := err != nil && m.wasUnread
 	m.wasUnread = err != nil
 	if !lasts {

@@ -333,6 +333,38 @@ func TestSource_EmptyEndOfLogIsHealthy(t *testing.T) {
 	require.NotContains(t, logged.String(), cannotRead)
 }
 
+// A quota makes the broker throttle a fetch for longer than a check waits, and the client's other requests to
+// that broker wait behind the fetch. The source is slow, and not down.
+func TestSource_ThrottledIsHealthy(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, 1)
+	require.NoError(t, b.cluster.MoveTopicPartition(b.topic, 0, 0)) // a check asks this broker first
+	b.produce(t, 0, "before")
+	logged := &log{}
+	config := b.config()
+	config.Logger = logged.logger()
+	source := b.sourceOf(config)
+	source.SetWatchInterval(time.Second)
+	r := start(t, source, transporttest.SinkConfig{})
+	r.take(t, 1)
+	throttled := make(chan struct{})
+	b.cluster.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		defer close(throttled)
+		resp := req.ResponseKind().(*kmsg.FetchResponse)
+		resp.ThrottleMillis = 16_000
+		return resp, nil, true
+	})
+	<-throttled
+
+	b.produce(t, 0, "after")
+
+	require.Equal(t, []string{"after"}, payloads(r.take(t, 1)))
+	require.NotContains(t, logged.String(), "Kafka cannot be reached")
+	require.NotContains(t, logged.String(), cannotRead)
+}
+
 // The brokers do not tell the marks of a new partition, which therefore delivers nothing. The source must
 // report that, and not only log a warning.
 func TestSource_MarksUnavailable(t *testing.T) {

@@ -64,11 +64,14 @@ func (m *member) watch(ctx context.Context) {
 func (m *member) checkTopics(ctx context.Context) (down error) {
 	requestCtx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
+	began := time.Now()
 	topics, err := fetchMetadata(requestCtx, m.client, m.source.config.Topics)
 	todo, isFatal := m.classify(err)
 	switch {
 	case ctx.Err() != nil:
 		return nil // errors during shutdown are irrelevant
+	case m.throttle.explains(err, began):
+		return nil
 	case isFatal:
 		m.fail(fmt.Errorf("fetch topic metadata: %w: %s", err, todo))
 		return err
