@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ThreeDotsLabs/watermill/message"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // warnOfMissingPartAfter is far more than the time between the starts of two tasks of a service.
@@ -141,8 +143,16 @@ func (b *Bridge) Handle(ctx context.Context, msg *handler.Message) error {
 	if isClosed(b.shared) { // a stored message may belong to the other handler
 		return fmt.Errorf("run Watermill's handler: %w", errShared)
 	}
-	m := rebuilt(withRun(ctx, nil), msg) // the handler may pass a message to another inbox
+	watched := &watchedContext{Context: withRun(ctx, nil)} // the handler may pass a message to another inbox
+	m := rebuilt(watched, msg)
+	isOfCQRS := m.Metadata.Get("name") != ""
 	produced, err := b.next(m)
+
+	// A handler of CQRS returns nil at once for an event of another type, which must not count as a write outside
+	// the transaction. Watermill does not tell the two apart, but every database driver watches its context.
+	if isOfCQRS && !watched.isUsed.Load() {
+		twopass.NoteEmptyQueue(ctx)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -152,6 +162,17 @@ func (b *Bridge) Handle(ctx context.Context, msg *handler.Message) error {
 		return handler.Permanent(errors.New("the handler returned messages: write them to the outbox instead"))
 	}
 	return nil
+}
+
+// watchedContext notes whether a handler has begun any work that its context could cancel.
+type watchedContext struct {
+	context.Context //nolint:containedctx // it is a context itself
+	isUsed          atomic.Bool
+}
+
+func (c *watchedContext) Done() <-chan struct{} {
+	c.isUsed.Store(true)
+	return c.Context.Done()
 }
 
 // Run passes the deliveries of [Bridge.Middleware] to in, until ctx ends. It blocks. Make it a task of the

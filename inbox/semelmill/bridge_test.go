@@ -238,3 +238,31 @@ func TestRun_WarnsOfAMissingMiddleware(t *testing.T) {
 
 	require.False(t, correct.log.Has(warning))
 }
+
+// A handler of Watermill's CQRS gets all events of its topic, and returns nil at once for those of other types.
+// These need no transaction. An event that it writes through a pool must still cause the warning.
+func TestHandle_EventsOfOtherTypes(t *testing.T) {
+	t.Parallel()
+
+	const warning = "the handler has not used its transaction"
+	var log testkit.Log
+	b := setup(t, semelmill.Config{}, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
+	b.wrapped = b.bridge.Middleware(func(m *message.Message) (_ []*message.Message, err error) {
+		if m.Metadata.Get("name") == "OrderPaid" {
+			_, err = b.Pool.Exec(m.Context(), `INSERT INTO effects (message_id) VALUES ($1)`, m.UUID)
+		}
+		return nil, err
+	})
+	b.run()
+	deliver := func(name string) {
+		for i := range 20 {
+			b.requireAcknowledged(newMessage(name+strconv.Itoa(i), message.Metadata{"name": name}))
+		}
+	}
+
+	deliver("OrderPlaced")
+	require.Empty(t, log.Lines(warning))
+
+	deliver("OrderPaid")
+	require.Len(t, log.Lines(warning), 1)
+}
