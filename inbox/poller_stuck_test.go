@@ -3,6 +3,7 @@ package inbox_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -57,7 +58,8 @@ func TestOrdering_RollingDeploy(t *testing.T) {
 			if tt.remaining == inbox.ViaInbox {
 				stricter = inbox.ViaInbox
 			}
-			ordered := b.Inbox(t, s.handle, inbox.Config{Ordering: stricter})
+			var log testkit.Log
+			ordered := b.Inbox(t, s.handle, inbox.Config{Ordering: stricter, Logger: log.Logger(slog.LevelWarn)})
 			if tt.remaining != inbox.BestEffort {
 				works(t, ordered)
 			}
@@ -73,6 +75,7 @@ func TestOrdering_RollingDeploy(t *testing.T) {
 
 			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, tt.want, s.seen(t))
+			require.Empty(t, log.Lines("unblocked messages"), "a deploy is no fault")
 		})
 	}
 }

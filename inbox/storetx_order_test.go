@@ -167,7 +167,7 @@ func TestStoreTx_UnderContention(t *testing.T) {
 	for i := range replicas {
 		replicas[i] = b.InboxOn(t, b.PoolWith(t, nil), "shipping", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 			return errors.Join(update(ctx, tx, msg), s.handle(ctx, tx, msg))
-		}, inbox.Config{Ordering: inbox.Strict, Workers: 2, Logger: log.Logger(slog.LevelWarn)})
+		}, inbox.Config{Ordering: inbox.Strict, Workers: 2, Logger: log.Logger(slog.LevelInfo)})
 		works(t, replicas[i])
 	}
 

@@ -71,7 +71,7 @@ func (s *stuckRows) repair(ctx context.Context) bool {
 
 	// nextSearch stays as it is, so the next poll takes another step at once.
 	if s.logged.Due() {
-		q.Logger.WarnContext(ctx, "unblocked messages that were waiting for a deleted earlier message of their key", slog.Int64("messages", n))
+		q.Logger.InfoContext(ctx, "unblocked messages whose predecessor has left the inbox, as in a deploy that changes the ordering; no action required", slog.Int64("messages", n))
 	}
 	return true
 }
