@@ -156,6 +156,9 @@ func (s *snapshot) rowFor(p *health.Problem) *row {
 		return r
 	}
 	r.State = s.Consumer(p.Consumer)
+	if len(p.Lines.List) > 0 || p.Kind == health.SharedBreaker {
+		return r // no table has the past sizes of an account's backlog
+	}
 	switch p.Kind {
 	case health.UnknownCalls:
 		if i := slices.IndexFunc(s.Causes, func(c *cause) bool { return c.Consumer == p.Consumer && c.Reason == dlq.CallUnknown }); i >= 0 {

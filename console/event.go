@@ -21,6 +21,9 @@ type eventView struct {
 	Behind  int64
 	Partial bool
 
+	// Blocking is the id of the failed event that a pending event waits behind, or empty.
+	Blocking string
+
 	// Decided is the last decision on the event, or nil.
 	Decided *audit.Decision
 }
@@ -53,6 +56,11 @@ func (h *Handler) eventPage(ctx context.Context, r *request) error {
 			return err
 		}
 		v.Behind = behind[event.ID]
+	}
+	if event.State == outboxstore.StatePending {
+		if err := h.pool.QueryRow(ctx, h.sql("blocking_event"), event.ID).Scan(&v.Blocking); err != nil {
+			return err
+		}
 	}
 	return r.show("event", v)
 }

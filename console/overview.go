@@ -10,8 +10,10 @@ import (
 type overview struct {
 	*frame
 
-	// Handled counts the messages that all consumers handle in a minute.
-	Handled health.Count
+	// Handled counts the messages that all consumers handle in a minute. Handling counts the consumers that are
+	// not paused, stopped or retired.
+	Handled  health.Count
+	Handling int
 
 	// Checkup has the findings of semel doctor. It is nil until the checks have succeeded once, and while the
 	// snapshot cannot be read. CheckupError is set if their last run failed.
@@ -39,10 +41,13 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 		r.Title = number(s.Groups.Letters) + " dead"
 	}
 	for _, c := range s.Consumers {
+		if c.Halt() != "" {
+			continue
+		}
+		v.Handling++
 		v.Handled.N += c.Handled.N
-		// If a consumer's count is unknown, the sum is only a lower bound. A retired consumer no longer runs, so
-		// the sum misses nothing for it.
-		v.Handled.AtLeast = v.Handled.AtLeast || c.Handled.Unknown && !c.IsRetired()
+		// If a consumer's count is unknown, the sum is only a lower bound.
+		v.Handled.AtLeast = v.Handled.AtLeast || c.Handled.Unknown
 	}
 	if s.HasLosses {
 		r.Title = "Lost database commits"

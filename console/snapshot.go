@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
@@ -34,7 +33,7 @@ type snapshot struct {
 	Outbox       *outboxState
 	UnknownCalls int64 // the calls to providers whose outcome is unknown
 
-	// Jobs holds the running jobs.
+	// Jobs holds the unfinished jobs.
 	Jobs []jobState
 
 	// These are the sections of the overview. Each row is a concern, a problem that package health has found.
@@ -44,6 +43,9 @@ type snapshot struct {
 	//   - Held has the messages that wait for an account's circuit breaker, which may never end by itself.
 	//   - Recovering has the rest.
 	Mine, Unknown, Paused, Held, Recovering []*row
+
+	// AllFailing is the result of [health.Overview.AllFailing].
+	AllFailing *health.Concern
 
 	// HasLosses is set if Mine has a concern about lost commits.
 	HasLosses bool
@@ -91,10 +93,14 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	for _, c := range state.Consumers {
 		s.UnknownCalls += c.UnknownCalls.N
 	}
-	s.Jobs, err = h.readJobs(ctx, s.clock, dlqjobs.JobFilter{State: dlqjobs.Running, Limit: maxJobs})
+	jobs, err := h.repair.Unfinished(ctx, h.pool, s.Now)
 	if err != nil {
 		return nil, err
 	}
+	for i := range jobs {
+		s.Jobs = append(s.Jobs, jobState{Job: jobs[i], clock: s.clock})
+	}
+	s.AllFailing = overview.AllFailing()
 	s.addRows(overview.Problems())
 	return s, nil
 }

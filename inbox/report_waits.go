@@ -3,6 +3,7 @@ package inbox
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -48,17 +49,21 @@ func (m *inflight) reportStall(ctx context.Context, res result.Result, a policy.
 }
 
 // reportWait shows operators a wait in memory that blocks other keys, until the caller calls end. There
-// are two such waits:
+// are three such waits:
 //
 //   - A transport with more than MaxBreakers names gives the others one shared breaker. A wait for that
 //     breaker also delays healthy providers.
 //   - A serial consumer handles nothing else while one message waits. A long wait is called a standstill.
+//   - Deliveries that wait for room in the inbox soon stop their partition or queue.
 func (m *inflight) reportWait(a policy.Action) (end func()) {
 	if a.Breaker != nil && a.Breaker.Name() == request.SharedName {
 		return m.in.activity.Wait(activity.SharedBreaker, request.SharedName)
 	}
 	if m.causesStandstill(a) {
 		return m.in.activity.Wait(activity.Standstill, fmt.Sprintf("message %.64s: %v", cmp.Or(m.in.reporter.derivedID(&m.Item), loggedID(&m.Item)), a.Err))
+	}
+	if a.Kind == policy.WaitForRoom && errors.Is(a.Err, ErrFull) {
+		return m.in.activity.Wait(activity.Full, "") // the error names a key, which an erasure would not find there
 	}
 	return func() {}
 }

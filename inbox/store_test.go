@@ -18,6 +18,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -377,6 +378,11 @@ func TestRoom_MaxStoredPerKey(t *testing.T) {
 	testkit.AwaitWithin(t, "two effects", deadline, func() bool { return len(h.seen(t)) == 2 })
 	require.Equal(t, []string{"b1", "b2"}, h.seen(t))
 	require.Equal(t, 3, b.InboxRows(t), "messages over the limit are not stored")
+	testkit.Await(t, "an issue that names the limit", func() bool {
+		require.NoError(t, in.FlushActivity(t.Context()))
+		concerns := health.Judge(health.NewStore(b.Schema).Read(t.Context(), b.Pool))
+		return len(concerns) == 1 && strings.Contains(concerns[0].Summary(), "a partition or queue has stopped")
+	})
 
 	fixed.Store(true)
 	b.age(t, time.Hour)

@@ -165,7 +165,7 @@ func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
 		printConcern(c.stdout, &concerns[i])
 	}
 	if verdict == nil {
-		fmt.Fprintln(c.stdout, "no action required")
+		fmt.Fprintln(c.stdout, headline(o, nil))
 	}
 	return verdict
 }

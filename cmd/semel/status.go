@@ -22,7 +22,7 @@ import (
 // Package health reads the state of an installation in parts, such as the dead letters or the events, and
 // each part can fail alone. The overview adds the concerns: the problems found in that state.
 
-const statusNote = "It shows the same overview as the console: issues, causes of dead letters, running jobs, consumers and unpublished events. " +
+const statusNote = "It shows the same overview as the console: issues, causes of dead letters, unfinished jobs, consumers and unpublished events. " +
 	"For an exit code that tells whether action is required, use \"semel check\". For the settings, use \"semel doctor\"."
 
 func statusCodes() exitCodes {
@@ -45,7 +45,7 @@ func readOverview(ctx context.Context, c *invocation) (*health.Overview, error) 
 	return health.Summarize(health.NewStore(c.schema).Read(timed, pool)), context.Cause(ctx)
 }
 
-// partJobs names a further part of the state: the running jobs, such as bulk replays of dead letters.
+// partJobs names a further part of the state: the unfinished jobs, such as bulk replays of dead letters.
 // Package health does not read them, so readStatus does.
 const partJobs health.Part = "jobs"
 
@@ -86,7 +86,7 @@ func status(c *invocation) runFunc {
 	}
 }
 
-// readStatus returns the overview and the running jobs. It skips the jobs if the dead letters
+// readStatus returns the overview and the unfinished jobs. It skips the jobs if the dead letters
 // could not be read, because they would fail for the same reason.
 func readStatus(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*health.Overview, []dlqjobs.Job) {
 	ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
@@ -95,7 +95,7 @@ func readStatus(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*he
 	if !state.Knows(health.PartLetters) {
 		return health.Summarize(state), nil
 	}
-	jobs, err := dlqjobs.New(schemaName).Jobs(ctx, pool, dlqjobs.JobFilter{State: dlqjobs.Running})
+	jobs, err := dlqjobs.New(schemaName).Unfinished(ctx, pool, state.At)
 	if err != nil {
 		state.Unread = append(state.Unread, health.Unread{Part: partJobs, Err: err})
 	}
@@ -141,6 +141,8 @@ func headline(o *health.Overview, problems []health.Problem) string {
 		return fmt.Sprintf("%d issues require action", needed)
 	case len(o.Unread) > 0:
 		return "not everything could be checked"
+	case o.AllFailing() != nil:
+		return display.Escape(o.AllFailing().Summary()) + "; if that lasts, action is required"
 	}
 	return "no action required"
 }

@@ -18,8 +18,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -349,4 +351,35 @@ func TestConsumer_StateAgreesWithCondition(t *testing.T) {
 
 	require.Contains(t, unwrapped(mustRun(t, db, "consumer", "list")), "shipping self-paused - - - paused: database commits lost")
 	require.Contains(t, mustRun(t, db, "consumer", "resume", "shipping", "-yes"), `"shipping" is not paused by an operator`)
+}
+
+// Every message has failed for over a minute, and a replay has stopped by itself. The exit code stays 0 for
+// a fault that may be short, but neither command may say that all is well, and status lists the job.
+func TestStatus_AllFailAndAStoppedJob(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	exec := func(sql string) {
+		_, err := db.Pool.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	exec(`INSERT INTO consumers (id, name) VALUES (consumer_id('shipping'), 'shipping');
+		INSERT INTO activity_figures (consumer_id, minute, failed)
+		SELECT consumer_id('shipping'), date_trunc('minute', now()) + n * interval '1 min', 30 FROM unnest('{-2,0}'::int[]) AS n`)
+	for _, command := range []string{"status", "check"} {
+		text := unwrapped(transcript(t, db, command))
+		require.Contains(t, text, `all messages of "shipping" are failing; if that lasts, action is required`)
+		require.NotContains(t, text, "no action required")
+		require.Contains(t, text, "exit 0")
+	}
+
+	exec(`INSERT INTO dead_letters (consumer_id, message_id, reason, payload) VALUES (consumer_id('shipping'), gen_random_uuid(), 'exhausted', 'x')`)
+	jobs := dlqjobs.New(db.Schema)
+	all, err := jobs.Select(t.Context(), db.Pool, dlq.Filter{Consumer: "shipping"})
+	require.NoError(t, err)
+	_, err = jobs.Start(t.Context(), db.Pool, all, dlqjobs.Config{Action: dlqjobs.Replay, By: "ben"})
+	require.NoError(t, err)
+	exec(`UPDATE dead_letter_jobs SET state = 'stopped', cause = 'die_again', ended_at = now()`)
+
+	require.Contains(t, transcript(t, db, "status"), "stopped: die_again")
 }

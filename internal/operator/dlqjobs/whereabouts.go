@@ -1,8 +1,10 @@
 package dlqjobs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -46,4 +48,35 @@ func (s Store) Remaining(ctx context.Context, db inboxstore.DB, id int64) (int64
 		return 0, fmt.Errorf("count the remaining dead letters of job %d: %w", id, err)
 	}
 	return n, nil
+}
+
+// Unfinished returns the jobs for an overview: those that run, and those that have stopped by themselves in the
+// day before now, and still have work left. An operator who has stopped a job knows of it.
+func (s Store) Unfinished(ctx context.Context, db inboxstore.DB, now time.Time) ([]Job, error) {
+	jobs, runningErr := s.Jobs(ctx, db, JobFilter{State: Running})
+	stopped, stoppedErr := s.Jobs(ctx, db, JobFilter{State: Stopped})
+	if err := cmp.Or(runningErr, stoppedErr); err != nil {
+		return nil, err
+	}
+	for i := range stopped {
+		j := &stopped[i]
+		if j.Cause == ByOperator || now.Sub(j.EndedAt) > 24*time.Hour {
+			continue
+		}
+		var hasLetters bool
+		if err := pgscan.Into(ctx, db, []any{&hasLetters}, s.sql("has_remaining"), j.ID); err != nil {
+			return nil, fmt.Errorf("look for the remaining dead letters of job %d: %w", j.ID, err)
+		}
+		var rest Backlog
+		if !hasLetters {
+			var err error
+			if rest, err = s.Backlog(ctx, db, j); err != nil {
+				return nil, err
+			}
+		}
+		if hasLetters || rest.Messages > 0 {
+			jobs = append(jobs, *j)
+		}
+	}
+	return jobs, nil
 }

@@ -78,8 +78,9 @@ func (s *State) Backlog(c *Consumer) Count {
 	}
 	// The broker is counted once a minute, and its backlog only grows while intake is paused.
 	// A count from before the pause is no lower bound, because its messages may have been handled.
-	if since := c.intakePausedSince(); c.Sample.HasBroker && !since.IsZero() {
-		if c.Sample.At.Before(since) {
+	// A consumer that has started during the pause may have a broker that it has never counted.
+	if since := c.intakePausedSince(); !since.IsZero() && (c.Sample.HasBroker || c.Running) {
+		if !c.Sample.HasBroker || c.Sample.At.Before(since) {
 			return atLeast(stored)
 		}
 		return atLeast(stored + c.Sample.InBroker)

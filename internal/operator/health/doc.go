@@ -73,6 +73,9 @@
 //   - The handler has panicked on 3 stored messages, and none has succeeded since. This case waits only
 //     for the next report of each process, which comes every 10 seconds. It needs the activity.
 //
+// Before that, the views say "all messages are failing" after a minute with 10 failed attempts and no success.
+// That needs no person yet.
+//
 // A message that has failed once and waits is not failing. A first attempt that returns
 // handler.RetryAfter does not count either. So with one quick attempt and a long Retry.Delay, the first two
 // cases apply only from a message's second attempt.

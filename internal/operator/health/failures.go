@@ -36,9 +36,30 @@ func (j *judge) failures(c *Consumer) {
 		j.add(NeedsPerson, failing(c, f.PostponedSince))
 	case stop != nil:
 		j.add(Recovering, standstill(c, stop))
+	case j.allFail(c):
+		j.add(Recovering, failingAll(c))
 	case f.Messages.N > 0 && !c.WaitsAsAWhole(): // otherwise they may only wait for a dependency
 		j.add(Recovering, retrying(c))
 	}
+}
+
+// allFail reports whether a consumer has had many failed attempts for [allFailAfter], and no success in the
+// latest minutes. Requested delays, outages and dead letters explain such attempts, and do not count.
+func (s *State) allFail(c *Consumer) bool {
+	f := c.Failures
+	isExplained := c.Outage() != nil || c.Halt() != "" || f.Messages.N == f.Once && (f.Once > 0 || c.Dead > 0)
+	var first, last time.Time
+	var attempts int64
+	for _, m := range slices.Backward(c.Minutes) {
+		if m.Handled > 0 || m.At.Before(c.resumedAt()) {
+			break
+		}
+		if m.FailedAttempts > 0 {
+			first, last, attempts = m.At, latest(last, m.At), attempts+m.FailedAttempts
+		}
+	}
+	since := earliest(f.Since, first.Add(time.Minute)) // the failures may have begun at that minute's end
+	return !isExplained && attempts >= streakAttempts && !s.hasLasted(last, currentFor) && s.hasLasted(since, allFailAfter)
 }
 
 // hasRecovered reports whether the failures lasted less than failingAfter, and messages were handled in a

@@ -1,6 +1,8 @@
 package health
 
 import (
+	"slices"
+
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
@@ -22,6 +24,27 @@ func (c *Consumer) Halt() string {
 		return "paused"
 	}
 	return ""
+}
+
+// nameFull extends the concerns about blocked and failing messages while deliveries wait for room in the inbox.
+// Their counts then lack the messages that are still in the broker.
+func (s *State) nameFull(c *Consumer, concerns []Concern) {
+	if !slices.ContainsFunc(c.Alarms, func(a Alarm) bool { return a.Kind == activity.Full && s.stands(&a) }) {
+		return
+	}
+	for i := range concerns {
+		found := &concerns[i]
+		if found.Kind != BlockedKeys && found.Kind != Failing {
+			continue
+		}
+		found.Title = append(found.Title, ", and a partition or queue has stopped")
+		found.Detail = Sentence{"the inbox has reached MaxStoredPerKey or MaxStored"}
+		if n := s.InBroker(c); n.N > 0 {
+			found.Detail = append(found.Detail, ", and the broker holds ", n.Of("message"))
+		}
+		found.Count.AtLeast = found.Count.AtLeast || found.Kind == BlockedKeys
+		found.Growing = true
+	}
 }
 
 // nameHalt rewrites the concerns that would promise further attempts of a halted consumer. Their kinds and

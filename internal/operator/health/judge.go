@@ -20,6 +20,7 @@ func Judge(s *State) []Concern {
 		j.leftovers(c)
 		first := len(j.found)
 		j.progress(c)
+		j.nameFull(c, j.found[first:])
 		nameHalt(c, j.found[first:])
 		j.duplicates(c)
 		j.alarms(c)

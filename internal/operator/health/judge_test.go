@@ -234,7 +234,7 @@ func TestState_Backlog(t *testing.T) {
 		// The broker is counted once a minute, and that count was shown as exact while a pause let the backlog grow.
 		{"Paused", consumer{Running: true, Stored: stored, Sample: sample(1), Operator: consumerpause.State{Since: ago(2)}}, "at least 42"},
 		{"PausedAfterTheCount", consumer{Running: true, Stored: stored, Sample: sample(1), Operator: consumerpause.State{Since: ago(0.5)}}, "at least 2"},
-		{"PausedWithoutBroker", consumer{Running: true, Stored: stored, Operator: consumerpause.State{Since: ago(2)}}, "2"},
+		{"PausedWithoutACount", consumer{Running: true, Stored: stored, Operator: consumerpause.State{Since: ago(2)}}, "at least 2"},
 		{"PausedByALoss", consumer{Running: true, Sample: sample(1), Outages: []history.Pause{outageOf(activity.LostCommits, ago(2), time.Time{})}}, "at least 40"},
 
 		{"OnDemand", consumer{OnDemand: true, Stored: stored}, "2"},

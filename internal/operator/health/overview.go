@@ -51,6 +51,17 @@ func Summarize(s *State) *Overview {
 	return o
 }
 
+// AllFailing returns the concern of a consumer whose messages all fail, or nil. It needs no person yet, because
+// short faults are common. But a view must show it in place of a headline that says that all is well.
+func (o *Overview) AllFailing() *Concern { return allFailingOf(o.Concerns) }
+
+func allFailingOf(concerns []Concern) *Concern {
+	if i := slices.IndexFunc(concerns, func(c Concern) bool { return c.situation == allFailing }); i >= 0 {
+		return &concerns[i]
+	}
+	return nil
+}
+
 // Condition says in a few words what the consumer is doing, such as "running" or "not running".
 // It may contain the name of a dependency.
 func (c *Summary) Condition() string {
@@ -104,6 +115,8 @@ func (c *Summary) condition() (text, value string, selfPaused bool) {
 		return "messages have no effect", "messages have no effect", false
 	case c.lacksActivity:
 		return "unknown", "unknown", false
+	case allFailingOf(c.concerns) != nil:
+		return "all messages failing", "runs, some messages fail", false
 	case c.isActive() && c.has(Failing):
 		return "running, some messages failing", "runs, some messages fail", false
 	case c.isActive() && len(c.Lines.List) > 0:

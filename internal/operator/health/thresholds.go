@@ -33,6 +33,9 @@ const (
 	streakMinutes  = 3
 	streakAttempts = 10
 
+	// allFailAfter is how long every message must fail before the views say so. That alone raises no alert.
+	allFailAfter = time.Minute
+
 	// stoppedAfter is how long a consumer may be absent, as in a deploy.
 	stoppedAfter = 2 * time.Minute
 

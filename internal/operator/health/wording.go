@@ -186,6 +186,12 @@ func failing(c *Consumer, since time.Time) Concern {
 	return found
 }
 
+func failingAll(c *Consumer) Concern {
+	found := failing(c, c.Failures.Since)
+	found.Title, found.situation = Sentence{"all messages of ", c.quoted(), " are failing"}, allFailing
+	return found
+}
+
 func panicking(c *Consumer) Concern {
 	found := failing(c, c.Failures.Since)
 	found.Title, found.Error = Sentence{"the handler of ", c.quoted(), " is panicking, and no message is succeeding"}, c.Failures.PanicError

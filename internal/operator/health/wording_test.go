@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
@@ -115,4 +116,59 @@ func TestWording_ValuesInJSONStay(t *testing.T) {
 			require.Equal(t, tt.unit, unit)
 		})
 	}
+}
+
+// While every message fails, no text may say that only some do. Shorter or partial failures stay as they are.
+func TestWording_AllFail(t *testing.T) {
+	t.Parallel()
+
+	good, bad := [2]int64{50, 0}, [2]int64{0, 50}
+	stored := failures(30, 90, ago(1.2))
+	tests := []struct {
+		name     string
+		consumer health.Consumer
+		want     bool
+	}{
+		{name: "ForAMinute", consumer: health.Consumer{Failures: stored, Minutes: minutes([2]int64{20, 40}, bad)}, want: true},
+		{name: "NoneStored", consumer: health.Consumer{Minutes: minutes(good, bad, bad, bad)}, want: true},
+		{name: "ForSeconds", consumer: health.Consumer{Failures: failures(30, 90, ago(0.3)), Minutes: minutes(good, bad)}},
+		{name: "SomeSucceed", consumer: health.Consumer{Failures: stored, Minutes: minutes(bad, [2]int64{1, 50})}},
+		{name: "OneMessage", consumer: health.Consumer{Failures: failures(1, 3, ago(1.2)), Minutes: minutes([2]int64{0, 2}, [2]int64{0, 1})}},
+		{name: "AskedForDelays", consumer: health.Consumer{Failures: health.Failures{Messages: health.Count{N: 50}, Once: 50, Since: ago(1.2)}, Minutes: minutes(bad, bad)}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			tt.consumer.Name, tt.consumer.Running = "shipping", true
+
+			o := health.Summarize(&health.State{At: ago(0), Consumers: []*health.Consumer{&tt.consumer}})
+
+			require.Len(t, o.Concerns, 1)
+			require.Equal(t, health.Recovering, o.Concerns[0].Severity)
+			require.Equal(t, tt.want, o.Concerns[0].Summary() == `all messages of "shipping" are failing`)
+			require.Equal(t, tt.want, o.Summaries[0].Condition() == "all messages failing")
+		})
+	}
+}
+
+// A blocked key has reached MaxStoredPerKey. Far more messages wait in its partition than in the inbox.
+func TestWording_KeyHasStoppedItsPartition(t *testing.T) {
+	t.Parallel()
+
+	c := &health.Consumer{
+		Name: "shipping", Running: true, Sample: health.Sample{At: ago(0.5), InBroker: 15_000, HasBroker: true},
+		Blocked: blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "k", DeadLetterID: 1, Behind: 199}}, Total: 1, Holding: 1, Behind: 199},
+		Alarms:  []health.Alarm{{Condition: activity.Condition{Kind: "full"}, BeganAt: ago(2), SeenAt: ago(0.1)}},
+	}
+	state := &health.State{At: ago(0), Consumers: []*health.Consumer{c}}
+
+	found := health.Judge(state)[0]
+
+	require.Contains(t, found.Summary(), "a partition or queue has stopped")
+	require.Contains(t, found.Summary(), "the broker holds 15000 messages")
+	require.Equal(t, "at least 199", found.Count.String())
+
+	c.Alarms[0].SeenAt = ago(1)
+	require.Equal(t, `key "k" of "shipping" is blocking 199 messages`, health.Judge(state)[0].Summary())
 }

@@ -24,6 +24,7 @@ const (
 	Unscheduled   = "unscheduled"    // the timer of a schedule cannot be checked or set
 	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker of all names beyond MaxBreakers
 	SourceRefused = "source_refused" // a service runs without a source that has refused its start
+	Full          = "full"           // a delivery waits in memory, because its key or the inbox has reached its limit
 	Standstill    = "standstill"     // all deliveries of a serial consumer wait behind one message
 )
 

@@ -1,0 +1,11 @@
+-- Whether remaining.sql would count any letter of job $1. It stops at the first one.
+-- Locks nothing. Index: dead_letter_jobs_pkey, dead_letter_job_items_pkey, dead_letters_pkey.
+SELECT EXISTS (
+    SELECT
+    FROM semel.dead_letter_jobs AS j
+    JOIN semel.dead_letter_job_items AS i ON i.job_id = j.id AND i.letter_id > j.last_id
+    JOIN semel.dead_letters AS d ON d.id = i.letter_id
+    WHERE j.id = $1::bigint
+        AND d.state = 'open'
+        AND (d.redacted_at IS NULL OR j.action <> 'replay')
+)
