@@ -62,7 +62,7 @@ func mayEndMidLine(w io.Writer) bool {
 	if err != nil {
 		return true
 	}
-	defer readable.Close()
+	defer func() { _ = readable.Close() }()
 	last := make([]byte, 1)
 	_, err = readable.ReadAt(last, info.Size()-1)
 	return err != nil || last[0] != '\n'
