@@ -66,8 +66,18 @@ func TestStagingCopy(t *testing.T) {
 	require.Len(t, recipe, 1)
 	folder := t.TempDir()
 	require.NoError(t, os.Symlink(semel, filepath.Join(folder, "semel")))
+	path := "PATH=" + folder + string(os.PathListSeparator) + os.Getenv("PATH")
+
+	// A terminal continues after a line has failed. Without STAGING_URL, no line may change the database of DATABASE_URL.
+	for line := range strings.Lines(strings.TrimSpace(recipe[0])) {
+		pasted := command(t, database, "bash", "-c", line)
+		pasted.Env = append(pasted.Env, "STAGING_URL=", path)
+		require.Error(t, pasted.Run(), line)
+	}
+	require.Equal(t, 4, work())
+
 	shell := command(t, "dbname=not_staging", "bash", "-euo", "pipefail", "-c", strings.ReplaceAll(recipe[0], "shop", role))
-	shell.Env = append(shell.Env, "STAGING_URL="+database, "PATH="+folder+string(os.PathListSeparator)+os.Getenv("PATH"))
+	shell.Env = append(shell.Env, "STAGING_URL="+database, path)
 	out, err := shell.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
