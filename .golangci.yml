@@ -221,6 +221,7 @@ linters:
             - "!**/cmd/**.go"
             - "!${config-path}/suites/**.go"
             - "!**/internal/testkit/shop/*.go"
+            - "!**/inbox/inboxtest/flow.go" # it builds the service of a test
             - "!**/examples/**.go"
             - "!**/bench/**.go"
           deny:

@@ -26,7 +26,8 @@ func TestPrices(t *testing.T) {
 	t.Cleanup(producer.Close)
 	for _, record := range []*kgo.Record{
 		kgo.KeyStringRecord("tea", `{"cents": 300}`), kgo.KeyStringRecord("jam", `{"cents": 500}`),
-		{Key: []byte("tea")}, {Key: []byte("jam")},
+		{Key: []byte("tea")},
+		{Key: []byte("jam")},
 		kgo.KeyStringRecord("tea", `{"cents": 350}`),
 	} {
 		record.Timestamp = time.Now().AddDate(-1, 0, 0)
