@@ -219,3 +219,23 @@ func TestDiscardJob_OfRedactedLetters(t *testing.T) {
 	b.visit(t, "ann").cause().says(http.StatusOK, "cannot be reopened. (1 message)").
 		press("Discard 2", "confirm", "2").await("2 messages discarded").omits("reopen each")
 }
+
+// Ben opens an unknown call. Ann then enters its response, and discards the message, so the call is listed
+// again. Ben's old form erased that response, and a reopening sent the call a second time.
+func TestCallPage_OldFormKeepsAnEnteredResponse(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	ann, ben := b.visit(t, "ann"), b.visit(t, "ben")
+	old := ben.call("evt-1")
+	ann.call("evt-1").press("Resolve", "found", "done", "result", "R-1")
+	ann.get("message?letter=1").press("Discard")
+
+	old.press("Resolve", "found", "not-done").says(http.StatusConflict, "ann decided first")
+	old.press("Resolve", "found", "not-done", "result", "R-2").says(http.StatusConflict, "ann decided first", "R-2")
+
+	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE result = 'R-1'`))
+	current := ben.call("evt-1").says(http.StatusOK, "takes the stored response").omits("that you paste")
+	current.press("Resolve", "found", "not-done").says(http.StatusOK, "was not carried out")
+}

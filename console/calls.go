@@ -190,7 +190,8 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 			return err
 		}
 		// The new form must not carry this answer over to a later request.
-		if int64(v.Call.Attempts) != attempts || v.Call.State.String() != r.value("state") || seen.Done && v.Call.Epoch != epoch {
+		hasOtherResult := (seen.Done || v.Call.Entered) && v.Call.Epoch != epoch
+		if int64(v.Call.Attempts) != attempts || v.Call.State.String() != r.value("state") || hasOtherResult {
 			return h.overtaken(ctx, callsOf(ref), page)
 		}
 		v.Found, v.Result, v.Mistake = r.value("found"), result, mistake

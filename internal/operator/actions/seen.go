@@ -26,7 +26,7 @@ type Seen struct {
 	Attempts int64
 
 	// Done is set for a call that was shown as done, so that the operator is only adding or replacing its
-	// result. Epoch then tells one result from the next.
+	// result. Epoch tells one result from the next, and from none.
 	Done  bool
 	Epoch int64
 }
