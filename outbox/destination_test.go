@@ -305,6 +305,7 @@ func TestDestination_TypoBindsNothing(t *testing.T) {
 			require.Equal(t, health.NeedsPerson, issue.Severity)
 			require.Equal(t, `the outbox has another destination, so relay "mistyped" stopped publishing`, issue.Summary())
 			require.Contains(t, issue.Error, `the outbox publishes to "kafka orders", but this relay to "kafka ordres"`)
+			require.Contains(t, issue.Action(), `"A copy for staging" in docs/operating/failover.md`)
 			require.NoError(t, mistyped.Ready(t.Context()))
 
 			mistyped.stop()

@@ -115,7 +115,8 @@ func adviceTable() []advice {
 		{StoppedEvents, usual, "fix the cause of their failed events, then retry or discard those; or raise the relay's MaxBlocked (-max-blocked)"},
 		{LateEvents, usual, "read the relay's log, and look for shards without an owner in `semel outbox status`"},
 		{Quarantine, usual, "read the errors in `semel outbox list -quarantined`, then use `semel outbox retry` or `semel outbox discard`"},
-		{WrongDestination, usual, "correct the relay's destination, or remove the relay; if its destination is the right one, allow it with `semel outbox move`, and the relay resumes"},
+		{WrongDestination, usual, "if this database is a copy of production, see \"A copy for staging\" in docs/operating/failover.md; " +
+			"otherwise correct the relay's destination, or remove the relay; if its destination is the right one, allow it with `semel outbox move`, and the relay resumes"},
 
 		{OldSnapshot, usual, "let it finish if it is a backup, and otherwise end it; until then, the tables keep growing"},
 		{Wraparound, usual, "end old transactions and drop unused replication slots, then run VACUUM in that database"},
