@@ -268,7 +268,7 @@ func TestJob_StatesItsBound(t *testing.T) {
 	b := setup(t)
 	b.plantLetters(t, 400)
 
-	cause := b.visit(t, "ann").cause().says(http.StatusOK, "It stops once 10 have failed again", "two seconds")
+	cause := b.visit(t, "ann").cause().says(http.StatusOK, "It stops once 10 have failed again", "100 messages at the default speed")
 
 	cause.press("Replay all", "rate", "200").says(http.StatusOK, "At most 400 queued messages")
 }
@@ -292,13 +292,17 @@ func TestJob_OutlastsItsConnection(t *testing.T) {
 	require.EqualValues(t, 60, b.Count(t, `SELECT count(*) FROM decisions WHERE action = 'replay'`))
 }
 
-// An error that no retry can fix interrupts a job. Its page shows that error.
+// An error that no retry can fix interrupts a job. Its page shows that error, and the overview agrees.
 func TestJob_SaysWhyItWasInterrupted(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.plantLetters(t, 2)
 	b.Exec(t, `ALTER TABLE dead_letter_jobs ADD CONSTRAINT frozen_for_audit CHECK (started = 0)`)
+	ann := b.visit(t, "ann")
 
-	b.visit(t, "ann").cause().press("Replay all").await("frozen_for_audit").omits("has ended")
+	ann.cause().press("Replay all").await("frozen_for_audit").omits("has ended")
+
+	b.Exec(t, `UPDATE dead_letter_jobs SET created_at = now() + interval '1 hour'`) // so that the job never counts as silent
+	ann.get("").await("Interrupted: 0 of 2")
 }

@@ -98,7 +98,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 		return nil, err
 	}
 	for i := range jobs {
-		s.Jobs = append(s.Jobs, jobState{Job: jobs[i], clock: s.clock})
+		s.Jobs = append(s.Jobs, h.stateOf(jobs[i], s.clock))
 	}
 	s.AllFailing = overview.AllFailing()
 	s.addRows(overview.Problems())
