@@ -8,7 +8,8 @@ import (
 
 // PurgeCalls deletes external calls that are older than retention and whose
 // messages have no record. [Store.Purge] deletes the other calls with their
-// messages. Calls with an unknown outcome are kept.
+// messages. Calls with an unknown outcome are kept. Both also keep a call that an
+// operator has resolved, while its message is a discarded dead letter that can be reopened.
 //
 // It returns the number of deleted calls, even with an error. The arguments are
 // those of [Store.Purge].

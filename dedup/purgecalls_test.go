@@ -83,6 +83,33 @@ func TestPurgeCalls(t *testing.T) {
 	require.ErrorContains(t, err, "it must be at least 24h0m0s")
 }
 
+// An operator discards a message after its charge, and confirms the call as done. The dead letter outlives the
+// retention. Without the call, a reopening would charge again.
+func TestPurge_KeepsTheResolvedCallsOfADiscardedLetter(t *testing.T) {
+	t.Parallel()
+
+	b := setupPurge(t)
+	for _, id := range []string{"discarded", "redacted", "resolved", "gone"} {
+		b.add(t, "shipping", id, 3, 40)
+		b.addCall(t, "shipping", id, "pay", "done", 40)
+	}
+	b.exec(t, `UPDATE calls SET resolved_by = 'ann'`)
+	b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, reason, state, resolved_at, redacted_at)
+		SELECT consumer_id('shipping'), message_id(id), id, 'permanent', state, now(), CASE WHEN id = 'redacted' THEN now() END
+		FROM (VALUES ('discarded', 'discarded'), ('redacted', 'discarded'), ('resolved', 'resolved')) AS v (id, state)`)
+	purge := func() []string {
+		_, err := b.store.Purge(t.Context(), b.Pool, month, dedup.PurgeConfig{})
+		require.NoError(t, err)
+		_, err = b.store.PurgeCalls(t.Context(), b.Pool, month, dedup.PurgeConfig{})
+		require.NoError(t, err)
+		return b.callsLeft(t)
+	}
+
+	require.Equal(t, []string{"discarded pay"}, purge())
+	b.exec(t, `DELETE FROM dead_letters`)
+	require.Empty(t, purge())
+}
+
 // A worker leases a call that the purge has already selected. The row must
 // stay, or the call would have no record.
 func TestPurgeCalls_TakenMeanwhile(t *testing.T) {
@@ -126,7 +153,9 @@ func TestPurge_CallsPlan(t *testing.T) {
 		SELECT 1, lpad(to_hex(n), 32, '0')::uuid, 1 FROM generate_series(1, 100000) AS n`)
 	b.exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state)
 		SELECT 1, lpad(to_hex(n), 32, '0')::uuid, 'pay', 'key', CASE WHEN n % 1000 = 0 THEN 4 ELSE 2 END FROM generate_series(1, 100000) AS n`)
-	b.exec(t, `ANALYZE processed_messages, calls`)
+	b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, resolved_at)
+		SELECT 1, lpad(to_hex(n), 32, '0')::uuid, 'permanent', 'discarded', now() FROM generate_series(1, 20000) AS n`)
+	b.exec(t, `ANALYZE processed_messages, calls, dead_letters`)
 	purges := map[string]func(db dedup.DB) error{
 		"messages": func(db dedup.DB) error {
 			_, err := b.store.Purge(t.Context(), db, month, dedup.PurgeConfig{})
@@ -152,6 +181,7 @@ func TestPurge_CallsPlan(t *testing.T) {
 
 				require.NotContains(t, plan, "Seq Scan on "+b.Schema+".calls")
 				require.NotContains(t, plan, "Seq Scan on "+b.Schema+".processed_messages")
+				require.NotContains(t, plan, "Seq Scan on "+b.Schema+".dead_letters")
 			})
 		}
 	}

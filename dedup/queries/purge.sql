@@ -5,7 +5,7 @@
 -- With partitions, the range is read in each of them.
 -- Locks: the rows it deletes, in the order of the table, then those of their
 -- consumers, which no claim takes.
--- Index: none, a TID range scan; calls_pkey.
+-- Index: none, a TID range scan; calls_pkey, dead_letters_consumer_id_message_id_idx.
 WITH old AS MATERIALIZED (
     SELECT o.tableoid AS relation, o.ctid AS place
     FROM purgeable AS o
@@ -35,9 +35,10 @@ WITH old AS MATERIALIZED (
     ) AS k
     WHERE (g.outcome = 2 AND starts_with(g.message_text, 'alias of ')) IS NOT TRUE -- calls under an alias are another message's
 ), forgotten AS (
-    DELETE FROM semel.calls AS c
-    WHERE c.ctid = ANY (ARRAY(SELECT k.place FROM called AS k))
-      AND c.state NOT IN (1, 4)
+    DELETE FROM semel.calls AS o
+    WHERE o.ctid = ANY (ARRAY(SELECT k.place FROM called AS k))
+      AND o.state NOT IN (1, 4)
+      AND NOT /* states/reopenable.sql */
 ), latest AS (
     SELECT g.consumer_id, max(g.processed_at) AS processed_at
     FROM gone AS g

@@ -1,8 +1,9 @@
 -- Deletes up to $4 calls older than their cutoff in the TID range [$1, $2), for the consumers
 -- $5 (NULL: all). Keeps calls that have a message record, an unknown outcome or
--- a lease. Returns the numbers found and deleted, which differ after concurrent
--- changes.
--- Locks: the rows it deletes. Index: none, a TID range scan; processed_messages_pkey.
+-- a lease, and those that a reopening would need. Returns the numbers found and deleted, which
+-- differ after concurrent changes.
+-- Locks: the rows it deletes.
+-- Index: none, a TID range scan; processed_messages_pkey, dead_letters_consumer_id_message_id_idx.
 WITH old AS MATERIALIZED (
     SELECT o.ctid AS place
     FROM semel.calls AS o
@@ -19,6 +20,7 @@ WITH old AS MATERIALIZED (
           WHERE p.consumer_id = o.consumer_id
             AND p.message_id = o.message_id
       )
+      AND NOT /* states/reopenable.sql */
     LIMIT $4
 ), gone AS (
     DELETE FROM semel.calls AS c
