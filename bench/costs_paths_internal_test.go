@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -47,6 +48,10 @@ func costPaths() []costPath {
 		{"stored", worked(inbox.Config{})},
 		{"store_and_work", storedAndWorked},
 		{"stored_batch_100", worked(batches)},
+		{"handwritten_call", calledByHand},
+		{"call", called},
+		{"handwritten_request", requestedByHand},
+		{"request", requested},
 		{"outbox_write", written},
 		{"relay", relayed},
 	}
@@ -105,6 +110,36 @@ func duplicates(t *testing.T, plain, watched *database) prepareRound {
 
 func storedOnly(t *testing.T, _, watched *database) prepareRound {
 	return inTurn(t, expect(handler.Stored, oneWorker(t, watched, work, inbox.Config{}).Store), nil)
+}
+
+func calledByHand(t *testing.T, _, watched *database) prepareRound {
+	provider := newProvider()
+	t.Cleanup(provider.Close)
+	return inTurn(t, watched.callByHand(provider), nil)
+}
+
+func called(t *testing.T, plain, watched *database) prepareRound {
+	provider := newProvider()
+	t.Cleanup(provider.Close)
+	h, err := watched.callThroughLedger(provider)
+	require.NoError(t, err)
+	return processed(h, inbox.Config{})(t, plain, watched)
+}
+
+func requestedByHand(t *testing.T, _, watched *database) prepareRound {
+	return requestsTo(t, &handwritten.API{Pool: watched.pool, Work: bookRequest})
+}
+
+func requested(t *testing.T, _, watched *database) prepareRound {
+	api, err := watched.bookingAPI()
+	require.NoError(t, err)
+	return requestsTo(t, api)
+}
+
+func requestsTo(t *testing.T, api http.Handler) prepareRound {
+	server := newTestServer(api)
+	t.Cleanup(server.Close)
+	return inTurn(t, server.send, nil)
 }
 
 func written(t *testing.T, _, watched *database) prepareRound {

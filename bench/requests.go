@@ -53,28 +53,37 @@ func apiRequests(size int) func(*bench, context.Context) (result, error) {
 			return result{}, err
 		}
 		defer db.drop()
-		keys, err := idempotency.New(db.pool, "bench", idempotency.Config{
-			Schema: db.schema, Logger: silent(), Scope: func(*http.Request) string { return "shop" },
-		})
+		api, err := db.bookingAPI()
 		if err != nil {
 			return result{}, err
 		}
-		ours := newTestServer(keys.Handler(func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
-			body, err := io.ReadAll(r.Body)
-			if err != nil {
-				return err
-			}
-			response, err := bookRequest(r.Context(), tx, body)
-			if err == nil {
-				_, err = w.Write(response)
-			}
-			return err
-		}))
+		ours := newTestServer(api)
 		defer ours.Close()
 		theirs := newTestServer(&handwritten.API{Pool: db.pool, Work: bookRequest})
 		defer theirs.Close()
 		return b.sameEffects(ctx, db, callers, size, ours.send, theirs.send)
 	}
+}
+
+// bookingAPI returns [bookRequest] behind Semel's idempotency keys.
+func (db *database) bookingAPI() (http.Handler, error) {
+	keys, err := idempotency.New(db.pool, "bench", idempotency.Config{
+		Schema: db.schema, Logger: silent(), Scope: func(*http.Request) string { return "shop" },
+	})
+	if err != nil {
+		return nil, err
+	}
+	return keys.Handler(func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return err
+		}
+		response, err := bookRequest(r.Context(), tx, body)
+		if err == nil {
+			_, err = w.Write(response)
+		}
+		return err
+	}), nil
 }
 
 func bookRequest(ctx context.Context, tx pgx.Tx, body []byte) ([]byte, error) {
@@ -93,25 +102,38 @@ func ledgerCalls(size int) func(*bench, context.Context) (result, error) {
 			return result{}, err
 		}
 		defer db.drop()
-		provider := newTestServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			_, _ = io.Copy(io.Discard, r.Body) // the client reports a broken connection
-			_, _ = io.WriteString(w, receipt)
-		}))
+		provider := newProvider()
 		defer provider.Close()
-		ledger, err := calls.New(db.pool, calls.Config{Schema: db.schema, Logger: silent()})
+		h, err := db.callThroughLedger(provider)
 		if err != nil {
 			return result{}, err
 		}
-		in, err := db.inbox(db.pool, "bench", handler.Prepared(
-			calls.Step(ledger, "book", provider.postBooking, calls.Options{KeyTTL: time.Hour}),
-			func(ctx context.Context, tx pgx.Tx, value booking, _ []byte, _ *handler.Message) error {
-				return value.book(ctx, tx)
-			}))
+		in, err := db.inbox(db.pool, "bench", h)
 		if err != nil {
 			return result{}, err
 		}
 		return b.sameEffects(ctx, db, workers, size, expect(handler.Processed, in.Process), db.callByHand(provider))
 	}
+}
+
+// newProvider returns a server that sends a receipt for each request.
+func newProvider() testServer {
+	return newTestServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // the client reports a broken connection
+		_, _ = io.WriteString(w, receipt)
+	}))
+}
+
+func (db *database) callThroughLedger(provider testServer) (handler.Func, error) {
+	ledger, err := calls.New(db.pool, calls.Config{Schema: db.schema, Logger: silent()})
+	if err != nil {
+		return nil, err
+	}
+	return handler.Prepared(
+		calls.Step(ledger, "book", provider.postBooking, calls.Options{KeyTTL: time.Hour}),
+		func(ctx context.Context, tx pgx.Tx, value booking, _ []byte, _ *handler.Message) error {
+			return value.book(ctx, tx)
+		}), nil
 }
 
 func (db *database) callByHand(provider testServer) handleFunc {
