@@ -55,6 +55,25 @@ func TestTake_DueInThousandsOfYears(t *testing.T) {
 	}
 }
 
+// The rows became ready in the reverse of that order.
+func TestTake_InTheOrderStored(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		INSERT INTO inbox_messages (consumer_id, message_id, ready_at)
+		SELECT 1, gen_random_uuid(), now() - n * interval '1 second' FROM generate_series(1, 5) AS n`)
+	require.NoError(t, err)
+
+	taken, _, err := New(db.Schema, time.Minute).Of(1).Take(t.Context(), db.Pool, NewOwner(), Terms{First: time.Minute, Full: time.Minute}, 10, 1<<20, nil)
+
+	require.NoError(t, err)
+	require.Len(t, taken, 5)
+	for i := range taken[1:] {
+		require.Less(t, taken[i].Seq, taken[i+1].Seq)
+	}
+}
+
 // An operator has partitioned the inbox by consumer. The first rows of two partitions have the same ctid.
 func TestTake_Partitioned(t *testing.T) {
 	t.Parallel()
