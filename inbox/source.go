@@ -8,9 +8,14 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/buckets"
@@ -59,6 +64,28 @@ func (in *Inbox) awaitBuckets(ctx context.Context, src handler.Source) bool {
 		}
 	}
 	return true
+}
+
+var _ control.ReadersSink = (*run)(nil)
+
+// Readers implements [control.ReadersSink].
+func (r *run) Readers(ctx context.Context, group string, topicIDs []string) (readers control.Readers, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.in.cfg.StatementTimeout)
+	defer cancel()
+	db, sql, id := r.in.watched, r.in.tables.sql, dedup.ConsumerID(r.in.consumer)
+	readers.OwnTopics, err = pgscan.All(ctx, db, pgx.RowTo[string], sql("topics_of_group"), id, group)
+	hasRead := len(readers.OwnTopics) > 0
+	if err == nil && !hasRead && r.in.cfg.Shadow { // shadow mode keeps no offsets, so any record must do
+		hasRead, err = pgscan.One(ctx, db, pgx.RowTo[bool], sql("has_records"), id)
+	}
+	if err == nil && !hasRead {
+		readers.IsNewcomer = true
+		readers.Others, err = pgscan.All(ctx, db, pgx.RowToStructByPos[control.Reader], sql("readers_of_group"), id, group, topicIDs)
+	}
+	if err != nil {
+		return control.Readers{}, fmt.Errorf("read the stored offsets of the group: %w", err)
+	}
+	return readers, nil
 }
 
 // alarmRefused tells operators that the source has refused its start, until the caller calls end.
