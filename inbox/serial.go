@@ -101,8 +101,7 @@ const standstillAfter = 30 * time.Second
 // consumer for standstillAfter. That needs a report of its own, because the message has no row in the inbox
 // that an operator could see.
 func (m *inflight) causesStandstill(a policy.Action) bool {
-	waits := a.Kind == policy.RetryInPlace || a.Kind == policy.WaitForLimit
-	return waits && m.keepsPlace() && a.After >= standstillAfter-time.Since(m.began)
+	return a.Kind == policy.RetryInPlace && m.keepsPlace() && a.After >= standstillAfter-time.Since(m.began)
 }
 
 // These errors say why a message of a serial consumer was stored, and so lost its place in the order.

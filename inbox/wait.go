@@ -79,24 +79,19 @@ func (m *inflight) waitForRecovery(ctx context.Context, action policy.Action) er
 	return m.awaitSlot(ctx, nil, nil, nil)
 }
 
-// waitForLimit waits for a provider's rate limit.
-func (m *inflight) waitForLimit(ctx context.Context, action policy.Action) error {
+// waitInPlace is [inflight.rest] for a delay that can be minutes, so a drain does not wait for it.
+func (m *inflight) waitInPlace(ctx context.Context, action policy.Action) error {
 	// A refused call may have to be repeated before its idempotency key expires at the provider. Such a message
 	// is preferred: after its wait, it gets a slot ahead of the backlog.
 	if action.Prefer {
 		m.in.dispatcher.Prefer(&m.entry)
 	}
-	return m.restUntilDrain(ctx, action.After)
-}
-
-// restUntilDrain is rest for a delay that can be minutes, so a drain does not wait for it.
-func (m *inflight) restUntilDrain(ctx context.Context, d time.Duration) error {
 	var draining <-chan struct{}
 	if m.run != nil {
 		draining = m.run.drain.begun
 	}
 	m.in.dispatcher.Rest(&m.entry)
-	return m.awaitSlot(ctx, time.After(d), nil, draining)
+	return m.awaitSlot(ctx, time.After(action.After), nil, draining)
 }
 
 // probe tests whether the database accepts writes. It returns the server that has answered, or the failure

@@ -110,7 +110,7 @@ func inWords(a Action, h History) string {
 		return "in doubt"
 	case a.Stalled, a.Kind == WaitFor && a.Breaker == nil:
 		return "outage"
-	case a.Kind == WaitFor, a.Kind == WaitForLimit, a.Kind == RetryHere:
+	case a.Kind == WaitFor, a.Kind == RetryInPlace, a.Kind == RetryHere:
 		return "wait"
 	}
 	return "unknown"

@@ -72,7 +72,7 @@ func (d *decider) behindLine() Action {
 // wait its handler runs again, because the provider may recover long before the inbox has room.
 func (d *decider) withoutRoom(wait Action) Action {
 	if place := d.Plan.Place; place.Breaker != nil {
-		wait.Kind, wait.After, wait.Prefer = WaitForLimit, max(wait.After, place.RetryIn, d.Plan.Delay), place.NeedsRepeat
+		wait.Kind, wait.After, wait.Prefer = RetryInPlace, max(wait.After, place.RetryIn, d.Plan.Delay), place.NeedsRepeat
 	}
 	d.Plan.Work, d.Plan.Place, d.Plan.Delay, d.Plan.Err = result.Handle, nil, 0, nil
 	return wait

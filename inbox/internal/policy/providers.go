@@ -91,7 +91,7 @@ func (d *decider) rateLimited(cause error) Action {
 	case d.s.Caller == Source:
 		// The provider has seen the idempotency key of a refused call. That key could expire behind a backlog,
 		// so such a message is preferred.
-		return Action{Kind: WaitForLimit, Breaker: b, After: delay, Err: cause, Prefer: d.Stalls.limitWait > 0}
+		return Action{Kind: RetryInPlace, Breaker: b, After: delay, Err: cause, Prefer: d.Stalls.limitWait > 0}
 	case d.s.KeepsPlace:
 		return Action{Kind: RetryInPlace, After: delay, Err: cause}
 	case delay > d.c.QuickMaxDelay, d.limits >= d.c.QuickAttempts: // a caller waits no longer than for quick attempts

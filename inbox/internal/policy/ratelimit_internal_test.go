@@ -39,9 +39,9 @@ func TestDecide_RateLimit(t *testing.T) {
 		want Action
 		work result.Work
 	}{
-		{name: "Refused", r: ofHandler(refusedFor(b, time.Minute)), want: Action{Kind: WaitForLimit, After: time.Minute, Prefer: true}},
-		{name: "Held", r: ofHandler(heldFor(b, time.Minute)), want: Action{Kind: WaitForLimit, After: time.Minute}},
-		{name: "BacksOff", h: History{limits: 30}, r: ofHandler(heldFor(b, 0)), want: Action{Kind: WaitForLimit, After: time.Second}},
+		{name: "Refused", r: ofHandler(refusedFor(b, time.Minute)), want: Action{Kind: RetryInPlace, After: time.Minute, Prefer: true}},
+		{name: "Held", r: ofHandler(heldFor(b, time.Minute)), want: Action{Kind: RetryInPlace, After: time.Minute}},
+		{name: "BacksOff", h: History{limits: 30}, r: ofHandler(heldFor(b, 0)), want: Action{Kind: RetryInPlace, After: time.Second}},
 		{name: "CallerWaitsBriefly", r: ofHandler(refusedFor(b, time.Second)), s: caller, want: Action{Kind: RetryHere, After: time.Second}},
 		{name: "CallerStoresLongWait", r: ofHandler(heldFor(b, time.Minute)), s: caller, want: Action{Kind: AttemptNow, After: time.Minute}, work: result.Store},
 		{name: "CallerStoresThirdWait", h: History{limits: 2}, r: ofHandler(refusedFor(b, time.Second)), s: caller, want: Action{Kind: AttemptNow, After: time.Second}, work: result.Store},
