@@ -97,14 +97,13 @@ func (r *run) startLate(ctx context.Context, t *tenant) error {
 // retryIfLate calls start, which starts a part of the tenant. If the tenant is late and its set-up is refused
 // as unsafe, retryIfLate logs that and tries again, because the service already serves its other tenants.
 func (r *run) retryIfLate(ctx context.Context, t *tenant, start func(context.Context) error) error {
-	var logged time.Time
+	var logged pace.Throttle
 	for {
 		err := start(ctx)
 		if !t.isLate || !control.IsRefusal(err) {
 			return err
 		}
-		if time.Since(logged) >= logOutageEvery {
-			logged = time.Now()
+		if logged.DueEvery(logOutageEvery) {
 			r.log.ErrorContext(ctx, "schema became available, but its setup is unsafe: retrying", slog.String("schema", t.schema), slog.Any("error", err))
 		}
 		if !pace.Sleep(retryMaxDelay, ctx.Done()) {
@@ -174,7 +173,7 @@ func (r *run) migrate(ctx context.Context) error {
 // retryInOutage repeats f while the database is unavailable, because a restart of the
 // process would not end the outage. It returns nil when ctx ends.
 func (r *run) retryInOutage(ctx context.Context, f func(context.Context) error) error {
-	var logged time.Time
+	var logged pace.Throttle
 	for n := 1; ; n++ {
 		err := f(ctx)
 		switch {
@@ -182,14 +181,11 @@ func (r *run) retryInOutage(ctx context.Context, f func(context.Context) error) 
 			return nil
 		case !isOutage(err):
 			return err
-		case time.Since(logged) >= logOutageEvery:
-			logged = time.Now()
+		case logged.DueEvery(logOutageEvery):
 			r.log.ErrorContext(ctx, "service is waiting for the database", slog.Any("error", err))
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(jitter.Draw(retryDelay, retryMaxDelay, n), ctx.Done()) {
 			return nil
-		case <-time.After(jitter.Draw(retryDelay, retryMaxDelay, n)):
 		}
 	}
 }

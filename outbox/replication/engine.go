@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/internal/commitlog"
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/outbox"
@@ -49,7 +50,7 @@ func (e Engine) Follow(ctx context.Context, source commitlog.Source) {
 	pool := primary.Watch(source.Pool)
 	backoff := jitter.New(minDelay, maxDelay)
 	var obstacle string
-	var logged time.Time
+	var logged pace.Throttle
 	for {
 		slot := publication + "_" + strings.ToLower(rand.Text()[:8])
 		s := &session{Source: source, pool: pool, sql: sql, publication: publication, slot: slot}
@@ -58,18 +59,17 @@ func (e Engine) Follow(ctx context.Context, source commitlog.Source) {
 			return
 		}
 		wasStreaming := !s.opened.IsZero()
-		isNews := wasStreaming || err.Error() != obstacle
-		if isNews || time.Since(logged) >= remindEvery {
-			obstacle, logged = err.Error(), time.Now()
+		if isNews := wasStreaming || err.Error() != obstacle; isNews {
+			obstacle, logged = err.Error(), pace.Throttle{}
+		}
+		if logged.DueEvery(remindEvery) {
 			source.Logger.WarnContext(ctx, "relay cannot stream the WAL by logical replication: falling back to polling", slog.Any("error", err))
 		}
 		if wasStreaming && time.Since(s.opened) >= maxDelay {
 			backoff.Reset()
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(backoff.NextBackOff(), ctx.Done()) {
 			return
-		case <-time.After(backoff.NextBackOff()):
 		}
 	}
 }

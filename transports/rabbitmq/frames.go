@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"reflect"
 	"sync/atomic"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -64,10 +63,9 @@ func (c *connection) maxHeaderSize() int { return c.amqp.Config.FrameSize - othe
 // once in logEvery.
 func (c *consumer) warnOfLargeHeaders(ctx context.Context, conn *connection, d *amqp.Delivery) {
 	size, limit := encodedSize(d.Headers), conn.maxHeaderSize()
-	if limit < 0 || size <= limit || time.Since(c.largeHeadersLogged) < logEvery {
+	if limit < 0 || size <= limit || !c.largeHeadersLogged.DueEvery(logEvery) {
 		return
 	}
-	c.largeHeadersLogged = time.Now()
 	c.config.Logger.LogAttrs(ctx, slog.LevelWarn, "message headers reach or exceed the frame size: delivered, but other clients may be unable to read it",
 		slog.String("queue", c.config.Queue), slog.String("message_id", d.MessageId),
 		slog.Int("header_bytes", size), slog.Int("frame_size", conn.amqp.Config.FrameSize))

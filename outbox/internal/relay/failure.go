@@ -126,10 +126,9 @@ func (s *sender) suspect(e *event, history *blame.History) {
 // reportWait tells operators that an aggregate waits for its encryption key, or for a part of the broker.
 func (s *sender) reportWait(o *outcome, e *event, err error) {
 	stream := o.stream
-	if time.Since(stream.waitLogged) < waitLogEvery {
+	if !stream.waitLogged.DueEvery(waitLogEvery) {
 		return
 	}
-	stream.waitLogged = time.Now()
 	log := s.log.With(slog.String("event_id", e.msg.ID), slog.String("aggregate_type", stream.kind), slog.Any("error", err))
 	if lacksKey(err) {
 		log.Error("encryption key unavailable: this aggregate's events are delayed; not counted as an attempt")

@@ -159,7 +159,7 @@ func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 // reopen repeats the start checks until they pass, and logs the obstacle once a
 // minute. It returns nil when ctx has ended.
 func (r *Relay) reopen(ctx context.Context) *table {
-	var logged time.Time
+	var logged pace.Throttle
 	for {
 		outbox, err := r.open(ctx)
 		switch {
@@ -168,12 +168,10 @@ func (r *Relay) reopen(ctx context.Context) *table {
 		case err == nil:
 			r.env.log.InfoContext(ctx, "relay passed its startup checks: resuming")
 			return outbox
-		case time.Since(logged) < time.Minute:
+		case !logged.DueEvery(time.Minute):
 		case sqlstate.IsOutage(err) || sqlstate.IsUnanswered(err):
-			logged = time.Now()
 			r.env.log.ErrorContext(ctx, "relay cannot read the outbox: retrying", slog.Any("error", err))
 		default:
-			logged = time.Now()
 			r.env.log.ErrorContext(ctx, "relay has stopped publishing until the outbox is repaired", slog.Any("error", err))
 		}
 		pace.Sleep(inspectEvery, ctx.Done())

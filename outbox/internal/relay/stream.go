@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/outbox/internal/blame"
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
@@ -49,7 +50,7 @@ type stream struct {
 	searched  int       // searched counts the suspects' failures since the last backoff or confirmation.
 	nextTrial time.Time // nextTrial is the earliest time for a single trial of a suspect.
 
-	waitLogged time.Time // waitLogged is the time of the last log of [sender.reportWait].
+	waitLogged pace.Throttle // waitLogged limits the logs of [sender.reportWait].
 }
 
 func (s *stream) backsOff(now time.Time) bool { return now.Before(s.backoffUntil) }
