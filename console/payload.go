@@ -51,7 +51,7 @@ func contentOf(payload []byte) content {
 		c.Text, c.Shown, c.Indented = text, c.Size, text != string(payload)
 		return c
 	}
-	c.Text = strings.ToValidUTF8(string(payload[:min(c.Size, maxShown)]), "") // the cut may split a character
+	c.Text = display.Cut(string(payload), maxShown)
 	c.Shown = len(c.Text)
 	return c
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/errchain"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -79,7 +79,7 @@ func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
 		if keepsOrigin || keepsFirstFailure {
 			continue
 		}
-		h.Value = []byte(errchain.Shorten(string(h.Value), maxHeaderValue))
+		h.Value = []byte(display.Shorten(string(h.Value), maxHeaderValue))
 		ours = append(ours, h)
 	}
 	headers := make(handler.Headers, 0, len(own)+len(ours)+1)
@@ -94,7 +94,7 @@ func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
 
 	// The error comes last, and gets the room that the three limits leave.
 	room := min(maxHeaders-size(ours), maxFrame-size(headers), maxRecord-size(headers)-len(l.Message.Key)-len(l.Message.Payload))
-	summary := errchain.Shorten(l.errorSummary(), max(room-headerOverhead-len(HeaderError), minHeaderError))
+	summary := display.Shorten(l.errorSummary(), max(room-headerOverhead-len(HeaderError), minHeaderError))
 	return append(headers, handler.Header{Name: HeaderError, Value: []byte(summary)})
 }
 

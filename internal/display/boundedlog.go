@@ -2,7 +2,6 @@ package display
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 )
@@ -50,6 +49,5 @@ func bounded(a slog.Attr) slog.Attr {
 	if len(text) <= maxLoggedBytes {
 		return a
 	}
-	mark := fmt.Sprintf("... (%d bytes)", len(text))
-	return slog.String(a.Key, strings.ToValidUTF8(text[:maxLoggedBytes-len(mark)], "")+mark)
+	return slog.String(a.Key, strings.ToValidUTF8(Shorten(text, maxLoggedBytes), ""))
 }

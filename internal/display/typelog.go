@@ -22,7 +22,7 @@ type TypeLog struct {
 // First reports whether a type is new, and returns its text for the log. For the first type beyond
 // maxLoggedTypes, the text says that further types are not logged. No type is new after that.
 func (l *TypeLog) First(kind string) (text string, isFirst bool) {
-	kind = kind[:min(len(kind), maxTypeBytes)]
+	kind = Cut(kind, maxTypeBytes)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.seen[kind] || len(l.seen) > maxLoggedTypes {

@@ -3,8 +3,8 @@ package errchain
 
 import (
 	"fmt"
-	"unicode/utf8"
 
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/redact"
 )
 
@@ -73,28 +73,7 @@ func Bound(texts []string) (kept []string, cut bool) {
 	}
 	for _, text := range texts {
 		cut = cut || len(text) > MaxErrorBytes
-		kept = append(kept, Shorten(text, MaxErrorBytes))
+		kept = append(kept, display.Shorten(text, MaxErrorBytes))
 	}
 	return kept, cut
-}
-
-// Shorten truncates a longer text to size bytes, including a suffix with its
-// original length.
-func Shorten(text string, size int) string {
-	if len(text) <= size {
-		return text
-	}
-	mark := fmt.Sprintf("... (%d bytes)", len(text))
-	return cutText(text, size-len(mark)) + mark
-}
-
-// cutText returns at most size bytes of text, not cutting a character in two. text must be longer
-// than size.
-func cutText(text string, size int) string {
-	for back := 0; back < utf8.UTFMax && size > back; back++ {
-		if utf8.RuneStart(text[size-back]) {
-			return text[:size-back]
-		}
-	}
-	return text[:size] // invalid UTF-8
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/redact"
 )
 
@@ -109,7 +110,7 @@ func (h *Handler) logReadTimeoutOff() {
 
 // truncate shortens untrusted text for a log line. It returns a copy, because a log handler may export the
 // line after the server has reused the memory of the request.
-func truncate(text string) string { return strings.Clone(text[:min(len(text), 255)]) }
+func truncate(text string) string { return strings.Clone(display.Cut(text, 255)) }
 
 // logIgnored warns once about each type that [Config.Types] drops. After a rollback to an older release of
 // the application, Types may lack a type that the consumer needs.

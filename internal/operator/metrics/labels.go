@@ -3,6 +3,8 @@ package metrics
 import (
 	"strings"
 	"sync"
+
+	"github.com/semel-go/semel/internal/display"
 )
 
 const (
@@ -46,4 +48,4 @@ func (l *Labels) Of(value string) string {
 // It returns a copy, because the caller may reuse the memory of value before that export.
 func Text(value string) string { return strings.Clone(shorten(value)) }
 
-func shorten(value string) string { return strings.ToValidUTF8(value[:min(len(value), maxText)], "?") }
+func shorten(value string) string { return strings.ToValidUTF8(display.Cut(value, maxText), "?") }

@@ -26,5 +26,5 @@ func TestText(t *testing.T) {
 	t.Parallel()
 
 	require.Equal(t, "a?b", metrics.Text("a\xff\xfeb"))
-	require.Equal(t, strings.Repeat("é", 127)+"?", metrics.Text(strings.Repeat("é", 1<<20)))
+	require.Equal(t, strings.Repeat("é", 127), metrics.Text(strings.Repeat("é", 1<<20)))
 }

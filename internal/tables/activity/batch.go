@@ -80,7 +80,8 @@ func errorText(err error) string {
 	return storable(fmt.Sprint(err), maxErrorBytes)
 }
 
-// storable returns a shortened copy of text that a text column accepts.
+// storable returns a shortened copy of text that a text column accepts. It may split a character, unlike
+// display.Cut, because a truncated name must not get shorter than maxNameBytes.
 func storable(text string, limit int) string {
 	return msgrow.MakeStorable(strings.Clone(text[:min(len(text), limit)]))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/pace"
@@ -221,6 +222,5 @@ func (r *recorder) reportFailure(ctx context.Context, res result, row failedRow)
 
 // errorText returns a publisher's error as a column of type text can hold it.
 func errorText(err error) string {
-	text := fmt.Sprint(err)
-	return msgrow.MakeStorable(text[:min(len(text), maxErrorText)])
+	return msgrow.MakeStorable(display.Cut(fmt.Sprint(err), maxErrorText))
 }

@@ -42,7 +42,7 @@ func textBody(bytes []byte, jsonPath string) string {
 	if len(bytes) <= textBytes {
 		return strings.TrimSuffix(display.Escape(string(bytes)), "\n") + "\n"
 	}
-	shown := strings.ToValidUTF8(string(bytes[:textBytes]), "") // the cut may split a character
+	shown := display.Cut(string(bytes), textBytes)
 	return fmt.Sprintf("%s\n... %d more bytes; for the exact bytes, add: -json | jq -j '%s'\n", display.Escape(shown), len(bytes)-len(shown), jsonPath)
 }
 
