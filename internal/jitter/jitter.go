@@ -1,4 +1,4 @@
-// Package jitter computes all of Semel's backoffs, with cenkalti/backoff. With full jitter, the n-th delay
+// Package jitter computes all of Semel's backoffs. With full jitter, the n-th delay
 // is drawn uniformly from 0 to min(ceiling, base·2ⁿ⁻¹), where n counts from 1.
 // This spreads simultaneous retries better than a fixed schedule
 // (https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/).
@@ -17,9 +17,17 @@ import (
 // The library draws from interval·(1±RandomizationFactor), so intervals at
 // half the ceiling and a factor of 1 give exactly [0, ceiling].
 func New(base, ceiling time.Duration) *backoff.ExponentialBackOff {
-	b := exponential(base/2, ceiling/2)
-	b.RandomizationFactor = 1
-	return &b
+	b := &backoff.ExponentialBackOff{
+		InitialInterval:     min(base, ceiling) / 2,
+		RandomizationFactor: 1,
+		Multiplier:          2,
+		MaxInterval:         ceiling / 2,
+		MaxElapsedTime:      0, // the default stops after 15 minutes
+		Stop:                backoff.Stop,
+		Clock:               backoff.SystemClock,
+	}
+	b.Reset()
+	return b
 }
 
 // Draw returns the n-th delay, for callers that store their own attempt count.
@@ -34,28 +42,9 @@ func Draw(base, ceiling time.Duration, n int) time.Duration {
 // n counts from 1. A lower value, for example from a manually edited row, is treated as 1.
 // If base is not positive, the result is ceiling.
 func Longest(base, ceiling time.Duration, n int) time.Duration {
-	if base <= 0 {
-		return ceiling
+	// The ceiling is shifted instead of base, which could overflow.
+	if doublings := max(n, 1) - 1; base > 0 && base <= ceiling>>doublings {
+		return base << doublings
 	}
-	// The library cannot skip to a step. The loop reaches any ceiling within 63 steps, however large n is.
-	b := exponential(base, ceiling)
-	delay := b.NextBackOff()
-	for ; n > 1 && delay < ceiling; n-- {
-		delay = b.NextBackOff()
-	}
-	return delay
-}
-
-// exponential returns a backoff without jitter that doubles from base to ceiling, and never gives up.
-func exponential(base, ceiling time.Duration) backoff.ExponentialBackOff {
-	b := backoff.ExponentialBackOff{
-		InitialInterval: min(base, ceiling),
-		Multiplier:      2,
-		MaxInterval:     ceiling,
-		MaxElapsedTime:  0, // the default stops after 15 minutes
-		Stop:            backoff.Stop,
-		Clock:           backoff.SystemClock,
-	}
-	b.Reset()
-	return b
+	return ceiling
 }

@@ -115,16 +115,19 @@ func TestDraw_AnyNumber(t *testing.T) {
 	}
 }
 
-// The library computes in floating point, one step at a time. The result must still be exactly
-// min(ceiling, base·2ⁿ⁻¹): next to the ceiling, where the product would overflow, and for any n.
-func TestLongest_EqualsTheFormula(t *testing.T) {
+// The delay doubles at each step: also next to the ceiling, where the product would overflow, and for any n.
+func TestLongest_Doubles(t *testing.T) {
 	t.Parallel()
 
-	formula := func(base, ceiling time.Duration, n int) time.Duration {
-		if shift := max(n, 1) - 1; base > 0 && base <= ceiling>>shift {
-			return base << shift
+	stepByStep := func(base, ceiling time.Duration, n int) time.Duration {
+		if base <= 0 {
+			return ceiling
 		}
-		return ceiling
+		delay := min(base, ceiling)
+		for ; n > 1 && delay < ceiling; n-- {
+			delay += min(delay, ceiling-delay)
+		}
+		return delay
 	}
 	steps := []int{math.MinInt, -1, 1000, math.MaxInt32, math.MaxInt}
 	for n := range 70 {
@@ -154,7 +157,7 @@ func TestLongest_EqualsTheFormula(t *testing.T) {
 			t.Parallel()
 
 			for _, n := range steps {
-				require.Equal(t, formula(tt.base, tt.ceiling, n), jitter.Longest(tt.base, tt.ceiling, n), "step %d", n)
+				require.Equal(t, stepByStep(tt.base, tt.ceiling, n), jitter.Longest(tt.base, tt.ceiling, n), "step %d", n)
 			}
 		})
 	}
