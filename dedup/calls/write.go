@@ -5,13 +5,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -197,7 +197,7 @@ func errorText(err error) pgtype.Text {
 	}
 	text := msgrow.MakeStorable(err.Error())
 	if len(text) > maxError {
-		text = strings.ToValidUTF8(text[:maxError], "") + "..."
+		text = display.Cut(text, maxError) + "..."
 	}
 	return pgtype.Text{String: text, Valid: true}
 }
