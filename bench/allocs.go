@@ -108,7 +108,5 @@ func (s *bareSequence) handle(ctx context.Context, msg *handler.Message) error {
 
 // claimStatement returns the SQL of the engine's claim.
 func claimStatement(schemaName string) string {
-	b := &pgx.Batch{}
-	dedupstore.New(schemaName).QueueClaim(b, make([]dedup.Entry, 1), false, dedupstore.NewLimits(time.Second, time.Second))
-	return b.QueuedQueries[0].SQL
+	return dedupstore.New(schemaName).QueueClaim(&pgx.Batch{}, dedup.Entry{}, dedupstore.Form{}, dedupstore.NewLimits(time.Second, time.Second)).SQL
 }

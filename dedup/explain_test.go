@@ -86,17 +86,17 @@ func TestPlans_AtAMillionRows(t *testing.T) {
 func hotStatements(t *testing.T, store dedupstore.Store) map[string]*pgx.QueuedQuery {
 	t.Helper()
 	limits := dedupstore.NewLimits(time.Second, time.Second)
-	entry := []dedup.Entry{{MessageID: dedup.MessageID("evt_1"), Fingerprint: pgtype.Int8{Int64: 1, Valid: true}, Outcome: handler.Processed}}
+	entry := dedup.Entry{MessageID: dedup.MessageID("evt_1"), Fingerprint: pgtype.Int8{Int64: 1, Valid: true}, Outcome: handler.Processed}
 	var seen dedup.Seen
 	b := &pgx.Batch{}
-	store.QueueClaim(b, entry, false, limits)
-	store.QueueClaim(b, entry, true, limits)
-	store.QueueSeen(b, 1, entry[0].MessageID, &seen)
+	store.QueueClaim(b, entry, dedupstore.Form{}, limits)
+	store.QueueClaim(b, entry, dedupstore.Form{HasRow: true}, limits)
+	store.QueueSeen(b, 1, entry.MessageID, &seen)
 	primitive := &recordingTx{}
 	_, err := store.Claim(t.Context(), primitive, "shipping", "evt_1")
 	require.NoError(t, err)
 	return map[string]*pgx.QueuedQuery{
-		"claim_timed": b.QueuedQueries[0], "reclaim_timed": b.QueuedQueries[1], "seen": b.QueuedQueries[2], "claim": primitive.sent,
+		"claim_timed": b.QueuedQueries[0], "claim_timed_has_row": b.QueuedQueries[1], "seen": b.QueuedQueries[2], "claim": primitive.sent,
 	}
 }
 

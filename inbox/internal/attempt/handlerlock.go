@@ -3,7 +3,6 @@ package attempt
 import (
 	"encoding/binary"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -50,11 +49,4 @@ func (l handlerLock) queueAll(b *pgx.Batch, parts []part) {
 		slices.Sort(numbers)
 		b.Queue(l.lockAll, numbers)
 	}
-}
-
-// claimWithHandlerLock returns the SQL of a claim that first takes the lock $9. It waits under the claim's
-// own lock_timeout, which CASE sets first.
-func claimWithHandlerLock(claim string) string {
-	const setTimeout = "set_config('lock_timeout', $6, true)"
-	return strings.Replace(claim, setTimeout, "CASE WHEN "+setTimeout+" IS NOT NULL THEN pg_advisory_xact_lock($9::bigint) END", 1)
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/poolconfig"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
@@ -70,7 +69,7 @@ func (r *Runner) locksOf(it *Item) *pgx.Batch {
 	r.handlerLock.queueAll(b, []part{{Item: it}})
 
 	// A stored message, which has a Row, was claimed when it was stored. So its claim takes over that record.
-	r.claims.QueueClaim(b, []dedup.Entry{r.entry(it, handler.Processed)}, it.Row != nil, limits)
+	r.claims.QueueClaim(b, r.entry(it, handler.Processed), dedupstore.Form{HasRow: it.Row != nil}, limits)
 	if it.Ordered {
 		r.rows.QueueLock(b, stored.KeyHash(it.Message.Key))
 	}

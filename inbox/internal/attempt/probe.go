@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // Probe is the outage check: it tests whether the database accepts this consumer's writes, and returns
@@ -38,10 +39,10 @@ func (r *Runner) probePrimary(ctx context.Context, server *durable.Server) error
 	r.rows.QueueServer(b, server)
 	b.Queue("savepoint probe")
 
-	// With false, this is a first claim, which takes over no existing row. The id is new, so the claim must
+	// This is a first claim, which takes over no existing row. The id is new, so the claim must
 	// insert a row. If it does not, a trigger, rule or policy drops the rows of processed_messages.
-	r.claims.QueueClaim(b, []dedup.Entry{{ConsumerID: r.consumer, MessageID: id, Outcome: handler.Processed}}, false, r.limits)
-	b.QueuedQueries[b.Len()-1].Exec(func(tag pgconn.CommandTag) error {
+	entry := dedup.Entry{ConsumerID: r.consumer, MessageID: id, Outcome: handler.Processed}
+	r.claims.QueueClaim(b, entry, dedupstore.Form{}, r.limits).Exec(func(tag pgconn.CommandTag) error {
 		if tag.RowsAffected() == 0 {
 			return dedup.ErrNoRecord
 		}

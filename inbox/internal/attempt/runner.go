@@ -89,9 +89,8 @@ type Runner struct {
 	rows     *stored.Table    // rows has the statements on inbox_messages.
 	barrier  *durable.Barrier // barrier waits for a synchronous standby, see standby.go.
 
-	limits     dedupstore.Limits // limits are the timeouts that a claim sets for locks and for an idle transaction.
-	claimForms claimForms
-	serial     *serialLock // serial is nil unless Config.Serial is set.
+	limits dedupstore.Limits // limits are the timeouts that a claim sets for locks and for an idle transaction.
+	serial *serialLock       // serial is nil unless Config.Serial is set.
 
 	handlerLock handlerLock
 
@@ -123,7 +122,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	// frozen process.
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
 	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
-	claims, sql := dedupstore.New(cfg.Schema), sqlfiles.Load(queries, cfg.Schema)
+	sql := sqlfiles.Load(queries, cfg.Schema)
 	return &Runner{
 		BatchTime:   maxBatchTime,
 		cfg:         cfg,
@@ -131,8 +130,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		sql:         sql,
 		serial:      newSerialLock(cfg, sql("lock_serial")),
 		handlerLock: newHandlerLock(cfg, sql("lock_handlers")),
-		claims:      claims,
-		claimForms:  newClaimForms(claims, rows),
+		claims:      dedupstore.New(cfg.Schema),
 		letters:     dlqstore.New(cfg.Schema).WithCodec(cfg.Codec),
 		rows:        rows,
 		barrier:     durable.NewBarrier(cfg.Pool.Pool, cfg.StatementTimeout),

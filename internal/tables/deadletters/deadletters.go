@@ -265,8 +265,7 @@ func (s Store) claimAsSkipped(ctx context.Context, tx pgx.Tx, letters []Letter, 
 	b := &pgx.Batch{}
 	for _, l := range letters {
 		l.Claim.Outcome = handler.Skipped
-		s.claims.QueueClaim(b, []dedup.Entry{l.Claim}, true, limits) // true: take over a stored or dead record
-		b.QueuedQueries[b.Len()-1].Exec(func(tag pgconn.CommandTag) error {
+		s.claims.QueueClaim(b, l.Claim, dedupstore.Form{HasRow: true}, limits).Exec(func(tag pgconn.CommandTag) error {
 			if tag.RowsAffected() == 1 {
 				claimed = append(claimed, l)
 			}

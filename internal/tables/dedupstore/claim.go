@@ -31,27 +31,18 @@ func NewLimits(lock, idle time.Duration) Limits {
 // Lock returns the lock limit as a value for lock_timeout.
 func (l Limits) Lock() any { return l.lock }
 
-// QueueClaim queues the claims of entries on b, directly after [pgx.Batch.BeginTx].
-//
-// Set again if the caller already holds these messages, as in a replay. The
-// claim then takes over rows with outcome stored or dead.
-func (s Store) QueueClaim(b *pgx.Batch, entries []dedup.Entry, again bool, limits Limits) {
-	sql := s.sql("claim_timed")
-	if again {
-		sql = s.sql("reclaim_timed")
+// QueueClaim queues the claim of e on b, directly after [pgx.Batch.BeginTx]. It passes $1 to $8. The caller
+// appends the further arguments of its form to the result.
+func (s Store) QueueClaim(b *pgx.Batch, e dedup.Entry, form Form, limits Limits) *pgx.QueuedQuery {
+	var variant any // nil needs no allocation
+	if e.Variant.Valid {
+		variant = e.Variant
 	}
-	for i := range entries {
-		e := &entries[i]
-		var variant any // nil needs no allocation
-		if e.Variant.Valid {
-			variant = e.Variant
-		}
-		b.Queue(sql, e.ConsumerID, e.MessageID, e.Fingerprint, e.Text, int16(e.Outcome), limits.lock, limits.idle, variant)
-	}
+	return b.Queue(s.claims()[form], e.ConsumerID, e.MessageID, e.Fingerprint, e.Text, int16(e.Outcome), limits.lock, limits.idle, variant)
 }
 
 // ReadClaim reads and closes the results of a batch of BEGIN and claims. It sets claimed[i]
-// if the transaction owns entry i of [Store.QueueClaim].
+// if claim i has written its row.
 func ReadClaim(results pgx.BatchResults, claimed []bool) error {
 	_, err := results.Exec() // BEGIN
 	for i := 0; i < len(claimed) && err == nil; i++ {

@@ -36,7 +36,7 @@ func TestQueueClaim_Settings(t *testing.T) {
 		b := &pgx.Batch{}
 		b.BeginTx(pgx.TxOptions{})
 		claimed := make([]bool, 1)
-		store.QueueClaim(b, []dedup.Entry{entry}, false, limits)
+		store.QueueClaim(b, entry, dedupstore.Form{}, limits)
 		results := conn.Conn().SendBatch(t.Context(), b)
 		tx := results.Tx()
 		t.Cleanup(func() { _ = tx.Rollback(context.Background()) })

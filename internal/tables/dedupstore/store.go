@@ -5,6 +5,7 @@ package dedupstore
 import (
 	"cmp"
 	"embed"
+	"sync"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
@@ -18,10 +19,13 @@ var queries embed.FS
 type Store struct {
 	dedup.Store
 
-	sql sqlfiles.Set
+	sql    sqlfiles.Set
+	claims func() map[Form]string
 }
 
 // New returns the store of the named schema. An empty name means the default schema.
 func New(schemaName string) Store {
-	return Store{Store: dedup.NewStore(cmp.Or(schemaName, schema.Default)), sql: sqlfiles.Load(queries, schemaName)}
+	sql := sqlfiles.Load(queries, schemaName)
+	claims := sync.OnceValue(func() map[Form]string { return expandAll(sql("claim_timed")) })
+	return Store{Store: dedup.NewStore(cmp.Or(schemaName, schema.Default)), sql: sql, claims: claims}
 }

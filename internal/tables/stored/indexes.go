@@ -2,7 +2,6 @@ package stored
 
 import (
 	"context"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -29,17 +28,11 @@ func QueueWithIndexes(b *pgx.Batch, queue func()) {
 	b.Queue("select " + scansAsBefore)
 }
 
-// ClaimWithIndexes returns the SQL of a claim that also turns scans off, even if it claims nothing.
-// [Table.QueueRemoveClaimed] must follow it, and restores the setting. This pair does not need the two extra
-// statements that [QueueWithIndexes] sends.
-func ClaimWithIndexes(claim string) string {
-	const endOfWhere = "\nON CONFLICT"
-	return strings.Replace(claim, endOfWhere, "\n  AND "+scansOff+" IS NOT NULL"+endOfWhere, 1)
-}
-
-// QueueRemoveClaimed is [Table.QueueRemoveTaken] after a claim of [ClaimWithIndexes]. Its DELETE restores
-// enable_seqscan in a RETURNING clause, which runs only if a row is deleted. So if removed ends up false,
-// scans are still off, and the caller must roll back.
+// QueueRemoveClaimed is [Table.QueueRemoveTaken] after a claim that has turned scans off: see RemovesRow of
+// dedupstore.Form. This pair does not need the two extra statements that [QueueWithIndexes] sends.
+//
+// The DELETE restores enable_seqscan in a RETURNING clause, which runs only if a row is deleted. So if removed
+// ends up false, scans are still off, and the caller must roll back.
 func (t *Table) QueueRemoveClaimed(b *pgx.Batch, r *Row, removed *bool) {
 	setFound(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.storedAt), removed)
 }

@@ -2,7 +2,6 @@ package stored
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -53,12 +52,6 @@ func (t *Table) QueueBehindLine(b *pgx.Batch, key pgtype.Int8, seq int64, line *
 		}
 		return rows.Err()
 	})
-}
-
-// BehindLineColumn returns the search of [Table.QueueBehindLine] as a subquery, for a statement whose $1 is the
-// consumer. key and seq are the placeholders that this statement uses for those values, such as "$9".
-func (t *Table) BehindLineColumn(key, seq string) string {
-	return "(\n" + strings.NewReplacer("$2", key, "$3", seq).Replace(t.sql("line_behind")) + ")"
 }
 
 // QueueAnyInLine queues the check whether one of the keys has a row in a line. For stored messages,

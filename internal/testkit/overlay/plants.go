@@ -38,7 +38,7 @@ func plants() map[string]Plant {
 		"replay-without-claim": {{"inbox/internal/attempt/claim.go", "i >= 0 {", "i >= 0 && tx.parts[i].Replay == nil {"}},
 
 		"shared-handler-lock": {
-			{"inbox/internal/attempt/handlerlock.go", "pg_advisory_xact_lock(", "pg_advisory_xact_lock_shared("},
+			{"internal/tables/dedupstore/queries/claim_timed.sql", "pg_advisory_xact_lock(", "pg_advisory_xact_lock_shared("},
 			{"inbox/internal/attempt/queries/lock_handlers.sql", "pg_advisory_xact_lock(", "pg_advisory_xact_lock_shared("},
 		},
 

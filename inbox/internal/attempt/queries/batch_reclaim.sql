@@ -1,4 +1,4 @@
--- Claims the stored messages of a batch in the given order, as dedup's reclaim_timed.sql does for one.
+-- Claims the stored messages of a batch in the given order, as dedup's claim_timed.sql does for one.
 -- Shorter arrays are filled with NULL. The subqueries hide their lengths, so that the plan is kept.
 -- Locks: the rows, until the transaction ends. Index: processed_messages_pkey.
 INSERT INTO semel.processed_messages AS p (consumer_id, message_id, fingerprint, message_text, variant, outcome, processed_at)
