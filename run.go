@@ -153,7 +153,7 @@ func (r *run) launch(tasks []func(context.Context) error) {
 		if source := r.cfg.Consumers[i].Source; source != nil {
 			start := control.Start{Consumer: in.Consumer(), Places: &r.places}
 			var isChecked atomic.Bool
-			if control.HasStartCheck(source) {
+			if control.FactsOf(source).ChecksStart {
 				start.Checked = sync.OnceFunc(func() {
 					isChecked.Store(true)
 					t.unchecked.Add(-1)

@@ -42,7 +42,7 @@ func (s *Service) newTenants() (all tenants) {
 	for i, consumer := range s.cfg.Consumers {
 		t := all.of(consumer.Config.Schema)
 		t.checks = append(t.checks, s.inboxes[i].Ready)
-		if control.HasStartCheck(consumer.Source) {
+		if control.FactsOf(consumer.Source).ChecksStart {
 			t.unchecked.Add(1)
 		}
 	}

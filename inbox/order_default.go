@@ -33,7 +33,7 @@ func (in *Inbox) isDefaultBestEffort() bool {
 // checkDefaultOrdering refuses a source that keeps an order which the default would lose. A source in memory
 // passes, because it only stands for another one in a test.
 func (in *Inbox) checkDefaultOrdering(src handler.Source) error {
-	if !in.isDefaultBestEffort() || !control.KeepsOrder(src) || control.IsInMemory(src) {
+	if !in.isDefaultBestEffort() || !control.KeepsOrder(src) || control.FactsOf(src).InMemory {
 		return nil
 	}
 	why := control.WhyNotStrict(src, in.cfg.Key != nil, in.cfg.TxOptions.IsoLevel)

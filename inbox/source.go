@@ -35,11 +35,11 @@ func (in *Inbox) checkSource(ctx context.Context, src handler.Source) error {
 }
 
 func (in *Inbox) checkBuckets(ctx context.Context, src handler.Source) error {
-	owned, known, err := buckets.Declared(src)
-	if !known || err != nil {
-		return err
+	facts := control.FactsOf(src)
+	if facts.Buckets == nil || facts.Invalid != nil {
+		return facts.Invalid
 	}
-	return in.admitBuckets(ctx, owned)
+	return in.admitBuckets(ctx, *facts.Buckets)
 }
 
 // admitBuckets returns an error unless the database owns the range. The error wraps [ErrOutage] if the
@@ -135,8 +135,8 @@ func (l *sourceLink) warnIfHidden(ctx context.Context, src handler.Source) {
 	if hides[handler.BacklogSource](l.given, src) {
 		off = append(off, "the alarms for the broker's lag and outages")
 	}
-	owned, _, _ := buckets.Declared(src)
-	if _, known, _ := buckets.Declared(l.given); !known && !owned.IsZero() {
+	owned, shown := control.FactsOf(src).Buckets, control.FactsOf(l.given).Buckets
+	if owned != nil && !buckets.Range(*owned).IsZero() && shown == nil {
 		off = append(off, "the check of the buckets before timers run")
 	}
 	if len(off) > 0 {

@@ -3,26 +3,7 @@ package control
 import (
 	"context"
 	"sync"
-
-	"github.com/semel-go/semel/handler"
 )
-
-// StartCheck marks a source that may refuse its start, and otherwise calls [EndStartCheck]. The source embeds
-// it like a [Reading].
-type StartCheck struct{ source handler.Source }
-
-// ChecksStart returns the StartCheck of src.
-func ChecksStart(src handler.Source) StartCheck { return StartCheck{src} }
-
-func (c *StartCheck) checkedSource() handler.Source { return c.source }
-
-// HasStartCheck reports whether src has a [StartCheck]. A wrapper has none even if it embeds such a source,
-// because it may run that source much later.
-func HasStartCheck(src handler.Source) bool {
-	c, ok := src.(interface{ checkedSource() handler.Source })
-	defer func() { _ = recover() }() // a wrapper may embed a source that is still nil
-	return ok && c.checkedSource() == src
-}
 
 // Start links a source to the service that starts it. It travels in the context of the source's Run.
 type Start struct {

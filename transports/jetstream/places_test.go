@@ -16,7 +16,7 @@ func TestSource_Place(t *testing.T) {
 	t.Parallel()
 
 	place := func(url, consumer string, options ...nats.Option) control.Place {
-		places := control.PlacesOf(jetstream.NewSource(jetstream.SourceConfig{URL: url, Stream: "orders", Consumer: consumer}, options...))
+		places := control.FactsOf(jetstream.NewSource(jetstream.SourceConfig{URL: url, Stream: "orders", Consumer: consumer}, options...)).Places
 		require.Len(t, places, 1)
 		return places[0]
 	}

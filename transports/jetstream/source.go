@@ -21,15 +21,15 @@ var (
 	_ handler.Pauser        = (*Source)(nil)
 )
 
-// reading lets a semel.Service refuse two consumers of one durable consumer.
-type reading = control.Reading
+// description holds the source's facts for an inbox and a semel.Service. The alias keeps the field unexported.
+type description = control.Description
 
 // Source reads one durable pull consumer. Create it with [NewSource]. It is safe for concurrent use.
 //
 // Its user must be allowed to subscribe to its inbox, by default _INBOX.>, and to publish to
 // $JS.API.CONSUMER.INFO.stream.consumer, $JS.API.CONSUMER.MSG.NEXT.stream.consumer and $JS.ACK.>.
 type Source struct {
-	reading
+	description
 
 	config SourceConfig
 	dialer dialer
@@ -50,14 +50,16 @@ func NewSource(config SourceConfig, options ...nats.Option) *Source {
 	config = config.withDefaults()
 	d, err := newDialer(config.URL, options)
 	name := config.Stream + "/" + config.Consumer
-	return &Source{
-		reading:   control.Reads(control.Place{Name: fmt.Sprintf("the durable consumer %q", name), Brokers: d.accounts}),
+	place := control.Place{Name: fmt.Sprintf("the durable consumer %q", name), Brokers: d.accounts}
+	s := &Source{
 		config:    config,
 		dialer:    d,
 		name:      name,
 		health:    leasing.NewHealth(config.Logger.With(slog.String("queue", name)), "request to JetStream failed: retrying"),
 		configErr: errors.Join(err, config.validate()),
 	}
+	s.description = control.Describe(s, control.Facts{Places: []control.Place{place}})
+	return s
 }
 
 // Run connects, and delivers messages to sink until ctx ends. It then waits for its open pull and its deliveries,

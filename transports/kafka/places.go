@@ -13,10 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// reading lets a semel.Service refuse two consumers of one topic in one group.
-type reading = control.Reading
-
-func newReading(config SourceConfig, opts []kgo.Opt) reading {
+// placesOf lets a semel.Service refuse two consumers of one topic in one group.
+func placesOf(config SourceConfig, opts []kgo.Opt) []control.Place {
 	var places []control.Place
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(config.Topics))) {
 		places = append(places, control.Place{
@@ -24,7 +22,7 @@ func newReading(config SourceConfig, opts []kgo.Opt) reading {
 			Brokers: func() []string { return seedsOf(opts) },
 		})
 	}
-	return control.Reads(places...)
+	return places
 }
 
 // seedsOf returns the seed brokers in opts. With SASL it returns none, because a hosted Kafka can serve many

@@ -13,7 +13,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
-	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
 var (
@@ -24,23 +23,13 @@ var (
 // errAlreadyRunning is returned by [Source.Run] when another Run has not ended.
 var errAlreadyRunning = errors.New("source is already running: create one source for each Run")
 
-// declared lets an inbox read the source's range of [Buckets] before it calls Run. The inbox checks that
-// range before it runs any timer. The alias keeps the embedded field unexported.
-type declared = buckets.Declaration
-
-// topicCount tells a service whether Strict can be the default ordering.
-type topicCount = control.Topics
-
-// startCheck makes a service wait for [member.admit] before it is ready.
-type startCheck = control.StartCheck
+// description holds the source's facts for an inbox and a semel.Service. The alias keeps the field unexported.
+type description = control.Description
 
 // Source consumes Kafka topics as one member of a consumer group. Create one
 // with [NewSource]. It is safe for concurrent use.
 type Source struct {
-	declared
-	topicCount
-	reading
-	startCheck
+	description
 
 	config SourceConfig
 	opts   []kgo.Opt
@@ -94,12 +83,7 @@ func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 	}
 	opts = slices.Clone(opts)
 
-	// Nil Buckets give the zero range. The declaration also keeps the error of an invalid config, because an
-	// inbox reads the range before Run can report that error.
 	s := &Source{
-		declared:      buckets.Declare(config.Buckets.owned(), config.validate()),
-		topicCount:    topicCount(len(config.Topics)),
-		reading:       newReading(config, opts),
 		config:        config,
 		opts:          opts,
 		recommitAfter: recommitDelay,
@@ -107,7 +91,13 @@ func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 		watchEvery:    watchInterval,
 		loginPatience: loginPatience,
 	}
-	s.startCheck = control.ChecksStart(s)
+	s.description = control.Describe(s, control.Facts{
+		Places:      placesOf(config, opts),
+		Topics:      len(config.Topics),
+		Buckets:     new(control.BucketRange(config.Buckets.owned())), // nil Buckets give the zero range
+		Invalid:     config.validate(),
+		ChecksStart: true, // see member.admit
+	})
 	return s
 }
 

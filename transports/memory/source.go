@@ -28,17 +28,13 @@ const (
 	refusalMax  = time.Second
 )
 
-// inMemory lets an inbox start on this source without an ordering.
-type inMemory = control.InMemory //nolint:unused // control.IsInMemory finds its method
-
-// reading lets a semel.Service refuse two consumers of one queue.
-type reading = control.Reading
+// description holds the source's facts for an inbox and a semel.Service. The alias keeps the field unexported.
+type description = control.InMemory
 
 // Source is one consumer of a [Queue]. Create one with [NewSource]. It is safe
 // for concurrent use.
 type Source struct {
-	inMemory //nolint:unused // as above
-	reading
+	description
 
 	queue *Queue
 
@@ -65,7 +61,10 @@ type run struct {
 // NewSource returns a source of queue's messages.
 func NewSource(queue *Queue) *Source {
 	address := func() []string { return []string{fmt.Sprintf("%p", queue)} }
-	return &Source{reading: control.Reads(control.Place{Name: fmt.Sprintf("queue %q", queue.name), Brokers: address}), queue: queue}
+	place := control.Place{Name: fmt.Sprintf("queue %q", queue.name), Brokers: address}
+	s := &Source{queue: queue}
+	s.description = description{Description: control.Describe(s, control.Facts{Places: []control.Place{place}})}
+	return s
 }
 
 // Run delivers messages to sink until ctx ends. It then waits until all

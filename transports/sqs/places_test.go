@@ -14,7 +14,7 @@ func TestSource_Place(t *testing.T) {
 	t.Parallel()
 
 	place := func(path string) control.Place {
-		places := control.PlacesOf(sqs.NewSource(nil, sqs.SourceConfig{QueueURL: "http://127.0.0.1:1/" + path}))
+		places := control.FactsOf(sqs.NewSource(nil, sqs.SourceConfig{QueueURL: "http://127.0.0.1:1/" + path})).Places
 		require.Len(t, places, 1)
 		return places[0]
 	}

@@ -20,8 +20,8 @@ var (
 	_ handler.Pauser        = (*Source)(nil)
 )
 
-// reading lets a semel.Service refuse two consumers of one queue.
-type reading = control.Reading
+// description holds the source's facts for an inbox and a semel.Service. The alias keeps the field unexported.
+type description = control.Description
 
 // Source consumes one queue. Create it with [NewSource]. It is safe for concurrent use.
 //
@@ -29,7 +29,7 @@ type reading = control.Reading
 // sqs:ChangeMessageVisibility and sqs:DeleteMessage. If your own KMS key encrypts the queue, it
 // also needs kms:Decrypt.
 type Source struct {
-	reading
+	description
 
 	config SourceConfig
 	queue  queue
@@ -52,7 +52,6 @@ func NewSource(client *awssqs.Client, config SourceConfig) *Source {
 	log := config.Logger.With(slog.String("queue", name))
 	place := control.Place{Name: fmt.Sprintf("queue %q", name), Brokers: func() []string { return []string{config.QueueURL} }}
 	s := &Source{
-		reading:   control.Reads(place),
 		config:    config,
 		queue:     queue{client: client, url: config.QueueURL},
 		name:      name,
@@ -60,6 +59,7 @@ func NewSource(client *awssqs.Client, config SourceConfig) *Source {
 		health:    leasing.NewHealth(log, "request to SQS failed: retrying"),
 		configErr: config.validate(),
 	}
+	s.description = control.Describe(s, control.Facts{Places: []control.Place{place}})
 	if client == nil {
 		s.configErr = errNoClient
 	}
