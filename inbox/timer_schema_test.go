@@ -13,7 +13,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
@@ -144,7 +143,7 @@ func TestPlans_OperatorBesideTimers(t *testing.T) {
 		"Other":     list(inboxstore.Filter{Consumer: "other"}),
 		"Load":      func() error { _, err := store.Load(ctx, tx, "shipping", "9000"); return err },
 		"LoadSeq":   func() error { _, err := store.LoadSeq(ctx, tx, 1e15+9000); return err },
-		"Status":    func() error { _, err := store.Status(control.WithCountLimit(ctx, 100), tx); return err },
+		"Status":    func() error { _, err := store.StatusUpTo(ctx, tx, 100); return err },
 	} {
 		for range 7 { // a generic plan may follow the fifth
 			before := rowsRead()

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -67,7 +66,7 @@ func TestStore_Status(t *testing.T) {
 	require.Positive(t, st.Bytes)
 	require.False(t, st.AtLeast)
 
-	few, err := store.Status(control.WithCountLimit(t.Context(), 1), b.Pool)
+	few, err := store.StatusUpTo(t.Context(), b.Pool, 1)
 	require.NoError(t, err)
 	require.True(t, few.AtLeast)
 	require.Equal(t, []int64{1, 1}, []int64{few.Total().Pending, few.Total().Waiting + few.Total().Quarantined})

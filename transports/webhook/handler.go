@@ -126,7 +126,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if end == pending {
 		// The context tells the inbox how long to keep the records of the messages. It also tells the inbox
 		// to store the messages, not to refuse them, while an operator has paused the consumer.
-		end = h.receive(control.WithRetention(control.AsWebhook(ctx), h.traits.retention), r, body, signed)
+		end = h.receive(control.AsWebhook(ctx, h.traits.retention), r, body, signed)
 	}
 	if end != settled { // the events of a settled request are already counted
 		h.reportRefusal(ctx, end, check)

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/operator/outboxstore"
@@ -129,7 +128,6 @@ type reading struct {
 // part reads one part of the state. It runs the steps until one fails, and then lists the part as unread.
 // The first step reads the part's counts, and a further step reads their details.
 func (r *reading) part(ctx context.Context, part Part, steps ...func(context.Context) error) {
-	ctx = control.WithCountLimit(ctx, r.limit)
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)

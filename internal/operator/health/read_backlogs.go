@@ -110,11 +110,11 @@ func (r *reading) countEvents(ctx context.Context) error {
 }
 
 // readOutboxStatus adds the relays, and replaces the counts of countEvents with the totals of
-// [outboxstore.Store.Status]. Status counts up to r.limit, whereas countEvents stops at maxExamined, which is
+// [outboxstore.Store.StatusUpTo]. That counts up to r.limit, whereas countEvents stops at maxExamined, which is
 // lower by default. Operators see the totals beside Status's counts for each aggregate type, so both must come
 // from the same read.
 func (r *reading) readOutboxStatus(ctx context.Context) error {
-	status, err := r.outbox.Status(ctx, r.db)
+	status, err := r.outbox.StatusUpTo(ctx, r.db, r.limit)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (r *reading) readOutboxStatus(ctx context.Context) error {
 }
 
 func (r *reading) countMessages(ctx context.Context) error {
-	status, err := r.inbox.Status(ctx, r.db)
+	status, err := r.inbox.StatusUpTo(ctx, r.db, r.limit)
 	if err != nil {
 		return err
 	}

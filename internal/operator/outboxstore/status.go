@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
@@ -75,7 +74,12 @@ func (s *Status) Total() KindStatus {
 // Status reports the backlog and the live relays. It reads no published events,
 // so their number does not affect its cost.
 func (s Store) Status(ctx context.Context, q Querier) (*Status, error) {
-	st, err := s.status(ctx, q)
+	return s.StatusUpTo(ctx, q, maxCounted)
+}
+
+// StatusUpTo is [Store.Status], but stops counting at limit events. That bounds its work.
+func (s Store) StatusUpTo(ctx context.Context, q Querier, limit int64) (*Status, error) {
+	st, err := s.status(ctx, q, limit)
 	if err != nil {
 		return nil, fmt.Errorf("read the outbox status: %w", err)
 	}
@@ -92,7 +96,7 @@ func (s Store) Count(ctx context.Context, q Querier) (n int64, err error) {
 	return n, nil
 }
 
-func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
+func (s Store) status(ctx context.Context, q Querier, limit int64) (*Status, error) {
 	var st Status
 	var k KindStatus
 	var seconds float64
@@ -101,9 +105,6 @@ func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
 		st.Kinds = append(st.Kinds, k)
 	}
 	targets := []any{&k.AggregateType, &k.Pending, &k.Waiting, &k.Quarantined, &seconds}
-
-	// Semel's own callers can set a lower limit in ctx.
-	limit := control.CountLimit(ctx, maxCounted)
 	err := pgscan.Each(ctx, q, targets, addKind, s.sql("kinds"), limit)
 	if err != nil {
 		return nil, err

@@ -63,14 +63,19 @@ func (c *ConsumerStatus) Total() int64 { return c.Ready + c.Delayed + c.Taken + 
 // Status counts the stored messages, by the database's clock. Its cost is bounded for
 // any backlog.
 func (s Store) Status(ctx context.Context, q Querier) (*Status, error) {
-	st, err := s.status(ctx, q)
+	return s.StatusUpTo(ctx, q, maxCounted)
+}
+
+// StatusUpTo is [Store.Status], but stops counting at limit messages of one consumer. That bounds its work.
+func (s Store) StatusUpTo(ctx context.Context, q Querier, limit int64) (*Status, error) {
+	st, err := s.status(ctx, q, limit)
 	if err != nil {
 		return nil, fmt.Errorf("read the inbox status: %w", err)
 	}
 	return st, nil
 }
 
-func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
+func (s Store) status(ctx context.Context, q Querier, limit int64) (*Status, error) {
 	consumers, err := pgscan.All(ctx, q, func(row pgx.CollectableRow) (c ConsumerStatus, err error) {
 		err = row.Scan(&c.ConsumerID, &c.Consumer)
 		return c, err
@@ -80,7 +85,7 @@ func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
 	}
 	st := Status{Consumers: consumers}
 	for i := range st.Consumers {
-		full, err := s.count(ctx, q, &st.Consumers[i])
+		full, err := s.count(ctx, q, &st.Consumers[i], limit)
 		if err != nil {
 			return nil, err
 		}
@@ -90,12 +95,11 @@ func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
 }
 
 // count fills in c and reports whether it stopped at its limit.
-func (s Store) count(ctx context.Context, q Querier, c *ConsumerStatus) (full bool, err error) {
+func (s Store) count(ctx context.Context, q Querier, c *ConsumerStatus, limit int64) (full bool, err error) {
 	var stored, due int64
 	var oldestReady, oldest float64
 	var next pgtype.Timestamptz
 	columns := []any{&stored, &c.Ready, &due, &c.Taken, &c.Parked, &oldestReady, &oldest, pgscan.Time(&next), &c.Scheduled}
-	limit := control.CountLimit(ctx, maxCounted)
 	if err := pgscan.Into(ctx, q, columns, s.sql("status"), c.ConsumerID, limit, min(limit, maxScanned), min(limit, control.MaxScheduled)); err != nil {
 		return false, err
 	}
