@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/semel-go/semel/internal/postgres/poolconfig"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
@@ -102,18 +101,12 @@ func (r *run) awaitsSources() bool {
 // askOutsidePool returns nil if the database answers as a primary. Callers take turns, so
 // that many requests to a public port cannot use up the server's connections.
 func (r *run) askOutsidePool(ctx context.Context) error {
-	select {
-	case r.outsidePool <- struct{}{}:
-		defer func() { <-r.outsidePool }()
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	temporary, err := poolconfig.Open(ctx, r.pool.Config(), 1)
+	conn, err := r.spare.Acquire(ctx, primary.Readiness, "")
 	if err != nil {
 		return err
 	}
-	defer temporary.Close()
-	return primary.Watch(temporary).RequireWritable(ctx)
+	defer conn.Release()
+	return conn.RequireWritable(ctx)
 }
 
 // answerChecks makes the checks of [Service.Ready] until ctx ends. One check answers all callers that wait

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
 // Run runs the parts and the caller's tasks until ctx ends or one of them fails. It
@@ -104,9 +105,8 @@ type run struct {
 	// checkFailed reports that the last of these checks has failed.
 	checkFailed atomic.Bool
 
-	// outsidePool is a lock, as a channel of capacity 1. It lets one caller of Ready at a time open a connection
-	// outside the pool.
-	outsidePool chan struct{}
+	// spare lets Ready ask the database while the pool is busy.
+	spare *primary.Spare
 
 	mu   sync.Mutex // guards errs
 	errs []error
@@ -115,7 +115,7 @@ type run struct {
 func (s *Service) newRun(ctx context.Context) *run {
 	r := &run{
 		Service: s, log: s.cfg.Logger, tenants: s.newTenants(),
-		started: make(chan struct{}), checks: make(chan chan<- error), outsidePool: make(chan struct{}, 1),
+		started: make(chan struct{}), checks: make(chan chan<- error), spare: primary.SpareOf(s.pool),
 	}
 	lasting := context.WithoutCancel(ctx) // the end of ctx stops only intake; shutDown stops the rest
 

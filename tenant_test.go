@@ -148,6 +148,45 @@ func TestTenant_FullShareKeepsLeases(t *testing.T) {
 	}
 }
 
+// The pool is full, and one tenant is locked. Its renewal once took the only spare connection, so the other
+// tenants lost their leases.
+func TestTenant_LockedLeavesTheSpareConnections(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	all := setupTenants(t, 2, time.Hour)
+	b, other := all[0], all[1]
+	r := b.start(t)
+	const leased = "relay_leases WHERE owner IS NOT NULL"
+	testkit.Await(t, "the leases", func() bool { return other.count(t, leased) > 0 })
+	var statements sync.WaitGroup
+	defer statements.Wait()
+	defer b.holdPool(t)()
+	defer b.lock(t, "inbox_messages")()
+
+	// The tenant asks for more spare connections than there are. Its statements wait until the test ends.
+	read := "SELECT FROM " + pgx.Identifier{b.db.Schema, "inbox_messages"}.Sanitize()
+	for range 6 {
+		statements.Go(func() { _, _ = primary.Watch(b.pool).ShareOf(b.db.Schema).ForLeases().Exec(t.Context(), read) })
+		statements.Go(func() {
+			if conn, release, err := primary.SpareOf(b.pool).AcquireAny(t.Context(), b.db.Schema); err == nil {
+				defer release()
+				_, _ = conn.Exec(t.Context(), read)
+			}
+		})
+	}
+	waiting := func() int { return b.count(t, "pg_locks WHERE relation = 'inbox_messages'::regclass AND NOT granted") }
+	testkit.Await(t, "waiting statements", func() bool { return waiting() >= 3 })
+
+	for range 2 { // the first renewal may have begun before the lock
+		var end string
+		require.NoError(t, other.db.Pool.QueryRow(t.Context(), "SELECT max(expires_at)::text FROM "+leased).Scan(&end))
+		testkit.Await(t, "a renewal", func() bool { return other.count(t, leased+" AND expires_at > '"+end+"'") > 0 })
+	}
+	r.awaitReady(t)
+	require.Equal(t, 3, waiting())
+}
+
 // One locked tenant once failed the probe of every replica, which took all tenants offline.
 func TestTenant_ReadyUntilAllFail(t *testing.T) {
 	t.Parallel()
@@ -240,8 +279,7 @@ func TestTenant_MissingTablesEndTheStart(t *testing.T) {
 func TestService_ConnectionsDoNotGrowWithTenants(t *testing.T) {
 	t.Parallel()
 
-	// Outside the pool, three connections may write activity, two may check a start, one may check readiness, and one may renew leases.
-	const listening, temporary = 1, 3 + 2 + 1 + 1
+	const listening, temporary = 1, 6
 	for _, tenants := range []int{2, 12} {
 		t.Run(strconv.Itoa(tenants), func(t *testing.T) {
 			t.Parallel()

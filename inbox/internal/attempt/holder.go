@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/postgres/poolconfig"
+	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/tables/stored"
 )
@@ -32,12 +32,12 @@ func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err 
 		return "", err
 	}
 
-	// The pool may have no second connection to spare. This one connects on first use.
-	watcher, err := poolconfig.Open(ctx, r.cfg.Pool.Config(), 1)
+	// The pool may have no second connection to spare.
+	watcher, release, err := primary.SpareOf(r.cfg.Pool.Pool).AcquireAny(ctx, r.cfg.Schema)
 	if err != nil {
 		return "", err
 	}
-	defer watcher.Close()
+	defer release()
 
 	var request sync.WaitGroup
 	defer request.Wait()

@@ -43,7 +43,7 @@ func (c *Checks) check(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*c.cfg.Timeout) // Timeout is for one statement, and several follow
 	defer cancel()
-	conn, release, err := c.connect(ctx)
+	conn, release, err := c.spare.AcquireAny(ctx, c.cfg.Schema)
 	if err != nil {
 		return fmt.Errorf("%w: connect: %w: check that the database is running and that the connection string is correct", result.ErrOutage, err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/internal/postgres/pooler"
+	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/stored"
 )
@@ -65,13 +66,14 @@ type Checks struct {
 	// level is the isolation level of the consumer's transactions. The checks set it before [Config.Join].
 	level atomic.Pointer[string]
 
-	// outside limits the temporary connections, see connect.go.
-	outside *outsidePool
+	// spare gives the checks a connection if the pool is busy. Callers of StoreTx may hold the whole pool
+	// while they wait for the checks.
+	spare *primary.Spare
 }
 
 // New returns checks that have not run. It does no I/O.
 func New(cfg Config) *Checks {
-	return &Checks{cfg: cfg, running: make(chan struct{}, 1), outside: outsideOf(cfg.Pool)}
+	return &Checks{cfg: cfg, running: make(chan struct{}, 1), spare: primary.SpareOf(cfg.Pool)}
 }
 
 // Passed reports whether a call of [Checks.PassForMessage] has succeeded.
@@ -123,7 +125,7 @@ func (c *Checks) Repeat(ctx context.Context, done func() bool, step func(context
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
-	conn, release, err := c.connect(ctx)
+	conn, release, err := c.spare.AcquireAny(ctx, c.cfg.Schema)
 	if err != nil {
 		return fmt.Errorf("%w: connect: %w", result.ErrOutage, err)
 	}

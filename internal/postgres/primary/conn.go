@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/internal/postgres/perpool"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -34,9 +33,8 @@ type Conn struct {
 	place <-chan struct{}
 	since time.Time
 
-	// temporary is set if this is the one connection outside the pool, which [Pool.ForLeases] uses to renew
-	// leases while the pool is busy.
-	temporary *perpool.Temporary
+	// leaveSpare is set if the connection belongs to a [Spare]. It frees its place there.
+	leaveSpare func()
 }
 
 // Explain marks a statement's error with [ErrSilent] if the connection's server was found silent.
@@ -47,15 +45,27 @@ func (c *Conn) Explain(err error) error {
 	return fmt.Errorf("%w: %w", ErrSilent, err)
 }
 
-// Release returns the connection to its pool. For a watched or temporary connection it uses the function
+// RequireWritable makes one read. It returns [ErrReadOnly] if the server takes no writes, and
+// then closes the connection, because the next one may reach a new primary.
+func (c *Conn) RequireWritable(ctx context.Context) error {
+	var readOnly bool
+	err := c.QueryRow(ctx, `SELECT pg_catalog.current_setting('transaction_read_only') = 'on'`, pgx.QueryExecModeExec).Scan(&readOnly)
+	if err != nil || !readOnly {
+		return c.Explain(err)
+	}
+	_ = c.Conn().Close(ctx)
+	return ErrReadOnly
+}
+
+// Release returns the connection to its pool. For a watched or spare connection it uses the function
 // [Release], which keeps a broken connection from occupying a place in the pool.
 func (c *Conn) Release() {
 	defer c.leaveShare()
 	switch {
-	case c.temporary != nil:
+	case c.leaveSpare != nil:
 		Release(c.acquired)
-		c.temporary.Leave()
-		c.temporary = nil
+		c.leaveSpare()
+		c.leaveSpare = nil
 	case c.unwatch():
 		Release(c.acquired)
 	default:

@@ -63,23 +63,23 @@ func renew(ctx context.Context, pool *Pool, timeout time.Duration) error {
 	return err
 }
 
-func TestForLeases_TenantsShareOneConnection(t *testing.T) {
+func TestForLeases_TenantsShareTwoConnections(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
 	const tenants = 200
 	b := newBusyPool(t)
-	b.spare.temporary.Enter() // otherwise a pause between two renewals would close the connection
+	b.spare.Enter() // otherwise a pause between two renewals would close the connection
 	var renewals errgroup.Group
 	for i := range tenants {
 		renewals.Go(func() error { return renew(t.Context(), b.ShareOf(fmt.Sprint("tenant", i)), time.Minute) })
 	}
 	err := renewals.Wait()
-	b.spare.temporary.Leave()
+	b.spare.Leave()
 
 	require.NoError(t, err)
-	require.EqualValues(t, 2, b.dialed.Load())
-	require.EqualValues(t, 1, b.closed.Load())
+	require.LessOrEqual(t, b.dialed.Load(), int32(1+leaseConns))
+	require.Equal(t, b.dialed.Load()-1, b.closed.Load())
 }
 
 // A batch took a shortcut to the busy pool. The inbox renews in a batch, so its leases expired.
@@ -114,7 +114,7 @@ func TestForLeases_WaitsForThePoolIfTheServerIsFull(t *testing.T) {
 	b.isServerFull.Store(true)
 	var renewal errgroup.Group
 	renewal.Go(func() error { return renew(t.Context(), b.Pool, time.Minute) })
-	testkit.Await(t, "the refusal", func() bool { return b.dialed.Load() == 2 && b.spare.temporary.Users() == 0 })
+	testkit.Await(t, "the refusal", func() bool { return b.dialed.Load() == 2 && b.spare.Users() == 0 })
 
 	b.job.Release()
 
@@ -128,7 +128,7 @@ func TestForLeases_StuckPoolGetsNoSpare(t *testing.T) {
 
 	b := newBusyPool(t)
 	require.NoError(t, renew(t.Context(), b.Pool, time.Minute))
-	b.spare.since = b.spare.since.Add(-stuckAfter)
+	b.handedOutSince = b.handedOutSince.Add(-stuckAfter)
 
 	require.ErrorIs(t, renew(t.Context(), b.Pool, 4*spareAfter), context.DeadlineExceeded)
 

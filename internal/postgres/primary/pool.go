@@ -9,6 +9,7 @@
 // Their transactions are then in doubt, as after any lost connection.
 //
 // A Pool also keeps one locked schema from holding the connections of the others: see [Pool.ShareOf].
+// The statements that must not wait for a busy pool use its [Spare].
 package primary
 
 import (
@@ -42,19 +43,20 @@ type Pool struct {
 	*pgxpool.Pool
 	*common
 
-	// share returns the limit on the connections of one schema. It is nil unless the Pool stems from
+	// share returns the limit on the connections of schema. Both are zero unless the Pool stems from
 	// [Pool.ShareOf].
-	share func() *share
+	share  func() *share
+	schema string
 
 	// forLeases is set in the result of [Pool.ForLeases]. Such a Pool renews leases, which must not wait for
-	// a busy pool, so it may use the spare connection.
+	// a busy pool, so it may use a spare connection.
 	forLeases bool
 }
 
 // common is the state that a pool and its shares have in common.
 type common struct {
 	whole *Pool  // the pool without the limit of a share
-	spare *spare // the connection outside of the pool: see leases.go
+	spare *Spare // the connections outside of the pool
 
 	// silentAfter returns connect_timeout, or zero if the pool is not watched.
 	silentAfter func() time.Duration
@@ -75,6 +77,11 @@ type common struct {
 
 	// scheduled reports that [Pool.check] is running or due.
 	scheduled bool
+
+	// handedOut is how often the pool has handed out a connection, and handedOutSince is when that count was
+	// first seen. It starts at -1, so that the first reading sets that time.
+	handedOut      int64
+	handedOutSince time.Time
 }
 
 // watched makes all consumers and relays on a pool share their tests of a server, each of which opens
@@ -87,7 +94,7 @@ func Watch(pool *pgxpool.Pool) *Pool {
 }
 
 func newPool(pool *pgxpool.Pool) *Pool {
-	c := &common{spare: newSpare(pool), held: map[*Conn]connUse{}, shares: map[string]func() *share{}}
+	c := &common{spare: SpareOf(pool), handedOut: -1, held: map[*Conn]connUse{}, shares: map[string]func() *share{}}
 	c.silentAfter = sync.OnceValue(func() time.Duration {
 		if timeout, choosesServer := poolconfig.Failover(pool.Config()); choosesServer {
 			return timeout
@@ -101,12 +108,12 @@ func newPool(pool *pgxpool.Pool) *Pool {
 // Acquire is [pgxpool.Pool.Acquire].
 func (p *Pool) Acquire(ctx context.Context) (*Conn, error) {
 	if p.forLeases {
-		return p.acquireForLeases(ctx)
+		return firstOf(ctx, p.acquirePooled, p.acquireSpareForLeases)
 	}
 	return p.acquirePooled(ctx)
 }
 
-// acquirePooled returns a connection of the pool itself, and never the spare one.
+// acquirePooled returns a connection of the pool itself, and never a spare one.
 func (p *Pool) acquirePooled(ctx context.Context) (*Conn, error) {
 	if p.IsLimited() {
 		return p.acquireInShare(ctx)
@@ -166,21 +173,14 @@ func (p *Pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	})
 }
 
-// RequireWritable makes one read. It returns [ErrReadOnly] if the server takes no writes, and
-// then closes the connection, because the next one may reach a new primary.
+// RequireWritable is [Conn.RequireWritable] on a connection of the pool.
 func (p *Pool) RequireWritable(ctx context.Context) error {
 	c, err := p.Acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Release()
-	var readOnly bool
-	err = c.QueryRow(ctx, `SELECT pg_catalog.current_setting('transaction_read_only') = 'on'`, pgx.QueryExecModeExec).Scan(&readOnly)
-	if err != nil || !readOnly {
-		return c.Explain(err)
-	}
-	_ = c.Conn().Close(ctx)
-	return ErrReadOnly
+	return c.RequireWritable(ctx)
 }
 
 type rowFunc func(targets ...any) error

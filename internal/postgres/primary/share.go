@@ -39,7 +39,7 @@ func (p *Pool) ShareOf(schema string) *Pool {
 		p.shares[schema] = sync.OnceValue(func() *share { return newShare(schema, int(p.Config().MaxConns)) })
 		p.isShared.Store(len(p.shares) > 1)
 	}
-	return &Pool{Pool: p.Pool, common: p.common, share: p.shares[schema]}
+	return &Pool{Pool: p.Pool, common: p.common, share: p.shares[schema], schema: schema}
 }
 
 // Whole returns the pool without the limit of a share.

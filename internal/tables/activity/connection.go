@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/internal/postgres/perpool"
-	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
 const (
@@ -23,35 +23,34 @@ const (
 	writesAtOnce = 3
 )
 
-var errPoolBusy = errors.New("the pool has no spare connection")
+var errPoolBusy = errors.New("the pool has no free connection")
 
 // connections gives all recorders on one pool the connections for their writes, and limits those writes.
-// Consumers and relays that start together also write together. Without a limit they would fill the pool,
-// and each open a temporary connection.
+// Consumers and relays that start together also write together. Without a limit they would fill the pool.
 type connections struct {
 	pool    *pgxpool.Pool
 	permits chan struct{} // permits has an element for each write in progress.
 
-	// temporary holds the connections outside of the pool. Each write that waits or is in progress counts
+	// spare holds the connections outside of the pool. Each write that waits or is in progress counts
 	// as its user, so they stay open until the last of those writes has ended.
-	temporary *perpool.Temporary
+	spare *primary.Spare
 }
 
 var sharedConnections perpool.Shared[connections]
 
 func connectionsOf(pool *pgxpool.Pool) *connections {
 	return sharedConnections.Of(pool, func() *connections {
-		return &connections{pool: pool, permits: make(chan struct{}, writesAtOnce), temporary: perpool.NewTemporary(pool, writesAtOnce)}
+		return &connections{pool: pool, permits: make(chan struct{}, writesAtOnce), spare: primary.SpareOf(pool)}
 	})
 }
 
 // use waits for a permit, and then calls [connections.withConnection]. The wait and the call may each
 // take writeTimeout. If they shared one timeout, a long queue would leave no time for any write.
-func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
+func (c *connections) use(ctx context.Context, schema string, f func(context.Context, *pgx.Conn) error) error {
 	waiting, stopWaiting := context.WithTimeout(ctx, writeTimeout)
 	defer stopWaiting()
-	c.temporary.Enter()
-	defer c.temporary.Leave()
+	c.spare.Enter()
+	defer c.spare.Leave()
 	select {
 	case c.permits <- struct{}{}:
 		defer func() { <-c.permits }()
@@ -60,12 +59,15 @@ func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	return c.withConnection(ctx, f)
+	return c.withConnection(ctx, schema, f)
 }
 
-// withConnection calls f on a spare connection of the pool. If there is none, or if the
-// pool runs out meanwhile, it calls f on a temporary connection outside of the pool.
-func (c *connections) withConnection(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
+// withConnection calls f on a free connection of the pool. If there is none, or if the
+// pool runs out meanwhile, it calls f on a spare connection outside of the pool.
+//
+// Unlike [primary.Spare.AcquireAny], it never waits for the pool. Handling needs no table of activity, so
+// a write that waits for a locked one must not keep a connection from the handlers.
+func (c *connections) withConnection(ctx context.Context, schema string, f func(context.Context, *pgx.Conn) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -77,15 +79,12 @@ func (c *connections) withConnection(ctx context.Context, f func(context.Context
 			return err
 		}
 	}
-	conn, err := c.temporary.Acquire(ctx)
+	conn, err := c.spare.Acquire(ctx, primary.Upkeep, schema)
 	if err != nil {
 		return err
 	}
-	defer conn.Release()
+	defer func() { conn.ReleaseAfter(ctx, err) }()
 	err = f(ctx, conn.Conn())
-	if sqlstate.Is(err, sqlstate.ReadOnly) {
-		_ = conn.Conn().Close(ctx) // the next write may reach a new primary
-	}
 	return err
 }
 

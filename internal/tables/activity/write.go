@@ -99,7 +99,7 @@ func (r *Recorder) write(ctx context.Context, why occasion) error {
 			w.inBroker = pgtype.Text{String: string(text), Valid: err == nil}
 		}
 	}
-	err := w.connections.use(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+	err := w.connections.use(ctx, w.cfg.Schema, func(ctx context.Context, conn *pgx.Conn) error {
 		if err := w.send(ctx, conn); err != nil {
 			return err
 		}

@@ -154,7 +154,7 @@ func TestWithConnection_SlowWriteGivesWay(t *testing.T) {
 	defer cancel()
 	calls := 0
 
-	err := connectionsOf(pool).use(ctx, func(writing context.Context, _ *pgx.Conn) error {
+	err := connectionsOf(pool).use(ctx, b.Schema, func(writing context.Context, _ *pgx.Conn) error {
 		worker, err := pool.Acquire(ctx)
 		require.NoError(t, err)
 		defer worker.Release()
@@ -208,7 +208,7 @@ func (b *testBundle) queue(t *testing.T, n int) (finish func()) {
 		writes.Go(func() error { return b.recorder(time.Hour).Flush(t.Context()) })
 	}
 	testkit.Await(t, "the waiting writes", func() bool {
-		return shared.temporary.Users() == n
+		return shared.spare.Users() == n
 	})
 	return func() {
 		<-shared.permits

@@ -1,0 +1,196 @@
+package primary
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/semel-go/semel/internal/postgres/perpool"
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
+)
+
+// Purpose says what a spare connection is for. Each purpose has connections of its own, so that a statement
+// which waits for a lock cannot delay a more urgent one.
+type Purpose int
+
+const (
+	// Leases are the renewals of leases.
+	Leases Purpose = iota
+
+	// Upkeep is the start checks, the writes of activity, and the search for the holder of a lock.
+	Upkeep
+
+	// Readiness is a question to the server that reads no table, and so never waits for a lock.
+	Readiness
+)
+
+const (
+	// These are the spare connections of each purpose. A schema must leave one of them to the other schemas,
+	// because its tables may be locked.
+	leaseConns, upkeepConns, readinessConns = 2, 3, 1
+
+	// spareConns limits the spare connections of a pool, for any number of consumers, relays and schemas.
+	spareConns = leaseConns + upkeepConns + readinessConns
+
+	// spareAfter is how long a caller waits for the pool before it also asks for a spare connection.
+	spareAfter = 500 * time.Millisecond
+)
+
+// Spare is a small pool beside a user's pool, for the statements that must run even if that pool is busy.
+// Its connections are temporary. They stay open while it has users, because a new session costs more than a
+// short statement. It is safe for concurrent use.
+type Spare struct {
+	original *pgxpool.Pool
+
+	mu    sync.Mutex // guards the fields below
+	users int
+	pool  *pgxpool.Pool // pool is nil until a user needs a connection.
+	turns map[turn]*semaphore.Weighted
+}
+
+// turn names a limit: that of a purpose in one schema, or in all schemas together.
+type turn struct {
+	purpose Purpose
+	schema  string
+	isOfAll bool
+}
+
+var spares perpool.Shared[Spare]
+
+// SpareOf returns the Spare that all parts on pool share. It does no I/O.
+func SpareOf(pool *pgxpool.Pool) *Spare {
+	return spares.Of(pool, func() *Spare { return &Spare{original: pool, turns: map[turn]*semaphore.Weighted{}} })
+}
+
+// Acquire waits for a spare connection. It does not ask the user's pool.
+func (s *Spare) Acquire(ctx context.Context, purpose Purpose, schema string) (*Conn, error) {
+	s.Enter()
+	var held []*semaphore.Weighted
+	leave := func() {
+		for _, limit := range held {
+			limit.Release(1)
+		}
+		s.Leave()
+	}
+
+	// The schema's own limit comes first, so that its waiting callers hold nothing that the others need.
+	for _, t := range []turn{{purpose: purpose, schema: schema}, {purpose: purpose, isOfAll: true}} {
+		limit := s.limitOf(t)
+		if err := limit.Acquire(ctx, 1); err != nil {
+			leave()
+			return nil, err
+		}
+		held = append(held, limit)
+	}
+	conn, err := s.connect(ctx)
+	if err != nil {
+		leave()
+		return nil, err
+	}
+	return &Conn{acquired: conn, leaveSpare: leave}, nil
+}
+
+// AcquireAny returns a connection of the user's pool, or a spare one for [Upkeep] if that pool is busy.
+// The pool's connection counts against no share.
+func (s *Spare) AcquireAny(ctx context.Context, schema string) (conn *pgxpool.Conn, release func(), err error) {
+	fromPool := func(ctx context.Context) (*Conn, error) {
+		conn, err := s.original.Acquire(ctx)
+		return &Conn{acquired: conn}, err
+	}
+	c, err := firstOf(ctx, fromPool, func(ctx context.Context) (*Conn, error) { return s.Acquire(ctx, Upkeep, schema) })
+	if err != nil {
+		return nil, nil, err
+	}
+	return c.acquired, c.Release, nil
+}
+
+// firstOf returns a connection of the pool or a spare one, whichever comes first.
+// While it asks for a spare one, it keeps waiting for the pool too, because the spare may never come. The server
+// may refuse a further connection, or statements that wait for a locked schema may be using the spare ones.
+func firstOf(ctx context.Context, fromPool, fromSpare func(context.Context) (*Conn, error)) (*Conn, error) {
+	ctx, stopWaiting := context.WithCancel(ctx)
+	defer stopWaiting()
+
+	// After spareAfter, the timer's goroutine asks for a spare connection. The first of the two waits that
+	// ends with a connection cancels the other.
+	result := make(chan *Conn, 1)
+	ask := time.AfterFunc(spareAfter, func() {
+		c, err := fromSpare(ctx)
+		if err == nil {
+			stopWaiting()
+		}
+		result <- c
+	})
+	pooled, err := fromPool(ctx)
+	if ask.Stop() { // the timer has not fired, so nothing will arrive on result
+		return pooled, err
+	}
+	stopWaiting()
+	temporary := <-result
+	if temporary == nil {
+		return pooled, err
+	}
+	if err == nil { // both waits have got a connection
+		pooled.Release()
+	}
+	return temporary, nil
+}
+
+// Enter adds a user, which keeps the connections open until it calls [Spare.Leave]. Acquire does that itself.
+func (s *Spare) Enter() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.users++
+}
+
+// Leave removes a user. If that was the last one, it closes the connections.
+func (s *Spare) Leave() {
+	var unused *pgxpool.Pool
+	s.mu.Lock()
+	s.users--
+	if s.users == 0 {
+		unused, s.pool = s.pool, nil
+	}
+	s.mu.Unlock()
+	if unused != nil {
+		unused.Close()
+	}
+}
+
+// Users returns the number of users that have not left.
+func (s *Spare) Users() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.users
+}
+
+func (s *Spare) limitOf(t turn) *semaphore.Weighted {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.turns[t] == nil {
+		conns := [...]int64{Leases: leaseConns, Upkeep: upkeepConns, Readiness: readinessConns}[t.purpose]
+		if !t.isOfAll {
+			conns = max(conns-1, 1)
+		}
+		s.turns[t] = semaphore.NewWeighted(conns)
+	}
+	return s.turns[t]
+}
+
+// connect returns a connection of the small pool, and creates that pool if necessary. Creating it does no I/O,
+// so it can happen with mu held.
+func (s *Spare) connect(ctx context.Context) (_ *pgxpool.Conn, err error) {
+	s.mu.Lock()
+	if s.pool == nil {
+		s.pool, err = poolconfig.Open(ctx, s.original.Config(), spareConns)
+	}
+	pool := s.pool
+	s.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	return pool.Acquire(ctx)
+}
