@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -101,7 +100,7 @@ func (r *run) awaitsSources() bool {
 // askOutsidePool returns nil if the database answers as a primary. Callers take turns, so
 // that many requests to a public port cannot use up the server's connections.
 func (r *run) askOutsidePool(ctx context.Context) error {
-	conn, err := r.spare.Acquire(ctx, primary.Readiness, "")
+	conn, err := r.spare.Acquire(ctx, "")
 	if err != nil {
 		return err
 	}

@@ -169,14 +169,14 @@ func TestTenant_LockedLeavesTheSpareConnections(t *testing.T) {
 	for range 6 {
 		statements.Go(func() { _, _ = primary.Watch(b.pool).ShareOf(b.db.Schema).ForLeases().Exec(t.Context(), read) })
 		statements.Go(func() {
-			if conn, release, err := primary.SpareOf(b.pool).AcquireAny(t.Context(), b.db.Schema); err == nil {
+			if conn, release, err := primary.SpareOf(b.pool, primary.Checks).AcquireAny(t.Context(), b.db.Schema); err == nil {
 				defer release()
 				_, _ = conn.Exec(t.Context(), read)
 			}
 		})
 	}
 	waiting := func() int { return b.count(t, "pg_locks WHERE relation = 'inbox_messages'::regclass AND NOT granted") }
-	testkit.Await(t, "waiting statements", func() bool { return waiting() >= 3 })
+	testkit.Await(t, "waiting statements", func() bool { return waiting() >= 2 })
 
 	for range 2 { // the first renewal may have begun before the lock
 		var end string
@@ -184,7 +184,7 @@ func TestTenant_LockedLeavesTheSpareConnections(t *testing.T) {
 		testkit.Await(t, "a renewal", func() bool { return other.count(t, leased+" AND expires_at > '"+end+"'") > 0 })
 	}
 	r.awaitReady(t)
-	require.Equal(t, 3, waiting())
+	require.Equal(t, 2, waiting())
 }
 
 // One locked tenant once failed the probe of every replica, which took all tenants offline.
@@ -279,7 +279,7 @@ func TestTenant_MissingTablesEndTheStart(t *testing.T) {
 func TestService_ConnectionsDoNotGrowWithTenants(t *testing.T) {
 	t.Parallel()
 
-	const listening, temporary = 1, 6
+	const listening, temporary = 1, 8
 	for _, tenants := range []int{2, 12} {
 		t.Run(strconv.Itoa(tenants), func(t *testing.T) {
 			t.Parallel()

@@ -33,7 +33,7 @@ func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err 
 	}
 
 	// The pool may have no second connection to spare.
-	watcher, release, err := primary.SpareOf(r.cfg.Pool.Pool).AcquireAny(ctx, r.cfg.Schema)
+	watcher, release, err := primary.SpareOf(r.cfg.Pool.Pool, primary.Checks).AcquireAny(ctx, r.cfg.Schema)
 	if err != nil {
 		return "", err
 	}

@@ -73,7 +73,7 @@ type Checks struct {
 
 // New returns checks that have not run. It does no I/O.
 func New(cfg Config) *Checks {
-	return &Checks{cfg: cfg, running: make(chan struct{}, 1), spare: primary.SpareOf(cfg.Pool)}
+	return &Checks{cfg: cfg, running: make(chan struct{}, 1), spare: primary.SpareOf(cfg.Pool, primary.Checks)}
 }
 
 // Passed reports whether a call of [Checks.PassForMessage] has succeeded.

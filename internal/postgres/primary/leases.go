@@ -14,7 +14,7 @@ var errStuck = errors.New("the pool is stuck")
 
 // ForLeases returns a view of p for renewing leases. A healthy process must not lose its leases
 // because its own slow statements hold all connections. So the view's Acquire, Exec, QueryRow and SendBatch
-// may use one connection beyond the schema's limit (see share.go). If the pool is busy, they use its [Spare].
+// may use one connection beyond the schema's limit (see share.go). If the pool is busy, they use a [Spare].
 func (p *Pool) ForLeases() *Pool {
 	view := *p
 	view.forLeases = true
@@ -26,7 +26,7 @@ func (p *Pool) acquireSpareForLeases(ctx context.Context) (*Conn, error) {
 	if p.isStuck() {
 		return nil, errStuck
 	}
-	return p.spare.Acquire(ctx, Leases, p.schema)
+	return p.spare.Acquire(ctx, p.schema)
 }
 
 // isStuck reports whether the pool has handed out no connection for stuckAfter.

@@ -78,7 +78,7 @@ func TestForLeases_TenantsShareTwoConnections(t *testing.T) {
 	b.spare.Leave()
 
 	require.NoError(t, err)
-	require.LessOrEqual(t, b.dialed.Load(), int32(1+leaseConns))
+	require.LessOrEqual(t, b.dialed.Load(), 1+spareConns[Leases])
 	require.Equal(t, b.dialed.Load()-1, b.closed.Load())
 }
 

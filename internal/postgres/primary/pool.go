@@ -9,7 +9,7 @@
 // Their transactions are then in doubt, as after any lost connection.
 //
 // A Pool also keeps one locked schema from holding the connections of the others: see [Pool.ShareOf].
-// The statements that must not wait for a busy pool use its [Spare].
+// The statements that must not wait for a busy pool use a [Spare].
 package primary
 
 import (
@@ -56,7 +56,7 @@ type Pool struct {
 // common is the state that a pool and its shares have in common.
 type common struct {
 	whole *Pool  // the pool without the limit of a share
-	spare *Spare // the connections outside of the pool
+	spare *Spare // the connections for leases outside of the pool
 
 	// silentAfter returns connect_timeout, or zero if the pool is not watched.
 	silentAfter func() time.Duration
@@ -94,7 +94,7 @@ func Watch(pool *pgxpool.Pool) *Pool {
 }
 
 func newPool(pool *pgxpool.Pool) *Pool {
-	c := &common{spare: SpareOf(pool), handedOut: -1, held: map[*Conn]connUse{}, shares: map[string]func() *share{}}
+	c := &common{spare: SpareOf(pool, Leases), handedOut: -1, held: map[*Conn]connUse{}, shares: map[string]func() *share{}}
 	c.silentAfter = sync.OnceValue(func() time.Duration {
 		if timeout, choosesServer := poolconfig.Failover(pool.Config()); choosesServer {
 			return timeout

@@ -20,70 +20,56 @@ const (
 	// Leases are the renewals of leases.
 	Leases Purpose = iota
 
-	// Upkeep is the start checks, the writes of activity, and the search for the holder of a lock.
-	Upkeep
+	// Checks are the start checks, and the search for the holder of a lock.
+	Checks
+
+	// Activity is the writes of activity.
+	Activity
 
 	// Readiness is a question to the server that reads no table, and so never waits for a lock.
 	Readiness
 )
 
-const (
-	// These are the spare connections of each purpose. A schema must leave one of them to the other schemas,
-	// because its tables may be locked.
-	leaseConns, upkeepConns, readinessConns = 2, 3, 1
+// spareConns limits the spare connections of each purpose, for any number of consumers, relays and schemas.
+// A schema must leave one of several to the other schemas, because its tables may be locked.
+var spareConns = [...]int32{Leases: 2, Checks: 2, Activity: 3, Readiness: 1}
 
-	// spareConns limits the spare connections of a pool, for any number of consumers, relays and schemas.
-	spareConns = leaseConns + upkeepConns + readinessConns
-
-	// spareAfter is how long a caller waits for the pool before it also asks for a spare connection.
-	spareAfter = 500 * time.Millisecond
-)
+// spareAfter is how long a caller waits for the pool before it also asks for a spare connection.
+const spareAfter = 500 * time.Millisecond
 
 // Spare is a small pool beside a user's pool, for the statements that must run even if that pool is busy.
 // Its connections are temporary. They stay open while it has users, because a new session costs more than a
 // short statement. It is safe for concurrent use.
 type Spare struct {
 	original *pgxpool.Pool
+	size     int32
 
-	mu    sync.Mutex // guards the fields below
-	users int
-	pool  *pgxpool.Pool // pool is nil until a user needs a connection.
-	turns map[turn]*semaphore.Weighted
+	mu      sync.Mutex // guards the fields below
+	users   int
+	pool    *pgxpool.Pool                  // pool is nil until a user needs a connection.
+	schemas map[string]*semaphore.Weighted // the connections that each schema may hold
 }
 
-// turn names a limit: that of a purpose in one schema, or in all schemas together.
-type turn struct {
-	purpose Purpose
-	schema  string
-	isOfAll bool
-}
+var spares [len(spareConns)]perpool.Shared[Spare]
 
-var spares perpool.Shared[Spare]
-
-// SpareOf returns the Spare that all parts on pool share. It does no I/O.
-func SpareOf(pool *pgxpool.Pool) *Spare {
-	return spares.Of(pool, func() *Spare { return &Spare{original: pool, turns: map[turn]*semaphore.Weighted{}} })
+// SpareOf returns the Spare that all parts on pool share for purpose. It does no I/O.
+func SpareOf(pool *pgxpool.Pool, purpose Purpose) *Spare {
+	return spares[purpose].Of(pool, func() *Spare {
+		return &Spare{original: pool, size: spareConns[purpose], schemas: map[string]*semaphore.Weighted{}}
+	})
 }
 
 // Acquire waits for a spare connection. It does not ask the user's pool.
-func (s *Spare) Acquire(ctx context.Context, purpose Purpose, schema string) (*Conn, error) {
+func (s *Spare) Acquire(ctx context.Context, schema string) (*Conn, error) {
+	limit := s.limitOf(schema)
 	s.Enter()
-	var held []*semaphore.Weighted
-	leave := func() {
-		for _, limit := range held {
-			limit.Release(1)
-		}
+	if err := limit.Acquire(ctx, 1); err != nil {
 		s.Leave()
+		return nil, err
 	}
-
-	// The schema's own limit comes first, so that its waiting callers hold nothing that the others need.
-	for _, t := range []turn{{purpose: purpose, schema: schema}, {purpose: purpose, isOfAll: true}} {
-		limit := s.limitOf(t)
-		if err := limit.Acquire(ctx, 1); err != nil {
-			leave()
-			return nil, err
-		}
-		held = append(held, limit)
+	leave := func() {
+		limit.Release(1)
+		s.Leave()
 	}
 	conn, err := s.connect(ctx)
 	if err != nil {
@@ -93,14 +79,14 @@ func (s *Spare) Acquire(ctx context.Context, purpose Purpose, schema string) (*C
 	return &Conn{acquired: conn, leaveSpare: leave}, nil
 }
 
-// AcquireAny returns a connection of the user's pool, or a spare one for [Upkeep] if that pool is busy.
+// AcquireAny returns a connection of the user's pool, or a spare one if that pool is busy.
 // The pool's connection counts against no share.
 func (s *Spare) AcquireAny(ctx context.Context, schema string) (conn *pgxpool.Conn, release func(), err error) {
 	fromPool := func(ctx context.Context) (*Conn, error) {
 		conn, err := s.original.Acquire(ctx)
 		return &Conn{acquired: conn}, err
 	}
-	c, err := firstOf(ctx, fromPool, func(ctx context.Context) (*Conn, error) { return s.Acquire(ctx, Upkeep, schema) })
+	c, err := firstOf(ctx, fromPool, func(ctx context.Context) (*Conn, error) { return s.Acquire(ctx, schema) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -167,17 +153,13 @@ func (s *Spare) Users() int {
 	return s.users
 }
 
-func (s *Spare) limitOf(t turn) *semaphore.Weighted {
+func (s *Spare) limitOf(schema string) *semaphore.Weighted {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.turns[t] == nil {
-		conns := [...]int64{Leases: leaseConns, Upkeep: upkeepConns, Readiness: readinessConns}[t.purpose]
-		if !t.isOfAll {
-			conns = max(conns-1, 1)
-		}
-		s.turns[t] = semaphore.NewWeighted(conns)
+	if s.schemas[schema] == nil {
+		s.schemas[schema] = semaphore.NewWeighted(int64(max(s.size-1, 1)))
 	}
-	return s.turns[t]
+	return s.schemas[schema]
 }
 
 // connect returns a connection of the small pool, and creates that pool if necessary. Creating it does no I/O,
@@ -185,7 +167,7 @@ func (s *Spare) limitOf(t turn) *semaphore.Weighted {
 func (s *Spare) connect(ctx context.Context) (_ *pgxpool.Conn, err error) {
 	s.mu.Lock()
 	if s.pool == nil {
-		s.pool, err = poolconfig.Open(ctx, s.original.Config(), spareConns)
+		s.pool, err = poolconfig.Open(ctx, s.original.Config(), s.size)
 	}
 	pool := s.pool
 	s.mu.Unlock()

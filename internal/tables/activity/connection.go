@@ -40,7 +40,7 @@ var sharedConnections perpool.Shared[connections]
 
 func connectionsOf(pool *pgxpool.Pool) *connections {
 	return sharedConnections.Of(pool, func() *connections {
-		return &connections{pool: pool, permits: make(chan struct{}, writesAtOnce), spare: primary.SpareOf(pool)}
+		return &connections{pool: pool, permits: make(chan struct{}, writesAtOnce), spare: primary.SpareOf(pool, primary.Activity)}
 	})
 }
 
@@ -79,7 +79,7 @@ func (c *connections) withConnection(ctx context.Context, schema string, f func(
 			return err
 		}
 	}
-	conn, err := c.spare.Acquire(ctx, primary.Upkeep, schema)
+	conn, err := c.spare.Acquire(ctx, schema)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -143,6 +144,25 @@ func TestWrite_LeavesTheLastConnectionToWorkers(t *testing.T) {
 
 	require.Equal(t, "(1,0,0,0,0)", b.text(t, totals))
 	require.EqualValues(t, 1, b.cfg.Pool.Stat().AcquireCount())
+}
+
+// A write that waited for them would keep its permit from the writes of other schemas.
+func TestWrite_WaitsForNoStartChecks(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.cfg.Pool = b.NewPool(t, 1)
+	worker, err := b.cfg.Pool.Acquire(t.Context())
+	require.NoError(t, err)
+	defer worker.Release()
+	check, err := primary.SpareOf(b.cfg.Pool, primary.Checks).Acquire(t.Context(), b.Schema)
+	require.NoError(t, err)
+	defer check.Release()
+	r := b.recorder(time.Hour)
+
+	r.Settled(t.Context(), subject("evt_1"), handler.Processed)
+
+	require.NoError(t, r.Flush(t.Context()))
 }
 
 func TestWithConnection_SlowWriteGivesWay(t *testing.T) {
