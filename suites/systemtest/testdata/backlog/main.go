@@ -21,7 +21,9 @@ func main() {
 	url, schema, consumer := os.Args[1], os.Args[2], os.Args[3]
 	ctx := context.Background()
 	pool := must(pgxpool.New(ctx, url))
-	refuse := func(context.Context, pgx.Tx, *handler.Message) error { return handler.Permanent(errors.New("no such order")) }
+	refuse := func(context.Context, pgx.Tx, *handler.Message) error {
+		return handler.Permanent(errors.New("no such order"))
+	}
 	in := must(inbox.New(pool, consumer, refuse, inbox.Config{Schema: schema, Ordering: inbox.BestEffort, DeadLetterRoute: "shipping.dead"}))
 
 	key, state := []byte("order-1"), []byte(`{"id":"p1","data":{"amount_cents":500}}`)
