@@ -61,7 +61,7 @@ func toEndpoint(t *testing.T, url string) handler.Publisher {
 func (b *testBundle) tryRelay(t *testing.T, pool *pgxpool.Pool, p handler.Publisher) (stop func(), refusal error) {
 	t.Helper()
 	cfg := quick()
-	cfg.Schema, cfg.Name, cfg.Logger = b.Schema, fmt.Sprintf("%p", &cfg), slog.New(slog.DiscardHandler)
+	cfg.Schema, cfg.Name, cfg.Logger = b.Schema, outbox.NewID(), slog.New(slog.DiscardHandler)
 	relay, err := outbox.NewRelay(pool, p, cfg)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
