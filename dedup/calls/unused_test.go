@@ -117,6 +117,7 @@ func TestStep_AnsweredWithoutAnEffect(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, "invoice 1", string(call.Result))
 			b.requireShownAs(t, callstore.Done)
+			b.exec(t, `DELETE FROM dead_letters`) // a resolved call stays while its letter can be reopened
 			b.purgeLater(t)
 			_, err = b.store().Load(t.Context(), b.Pool, b.ref())
 			require.ErrorIs(t, err, callstore.ErrNotFound)
