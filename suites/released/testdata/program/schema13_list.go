@@ -94,13 +94,31 @@ func listActivity(ctx context.Context, pool *pgxpool.Pool) {
 	show("pauses", get(stories.Pauses(ctx, pool, since)))
 	show("figures", get(stories.Figures(ctx, pool, since, time.Minute)))
 	for _, id := range append([]string{"edit_handled", "replay_0", "order_resolved"}, added.stories...) {
-		show("story "+id, get(stories.Find(ctx, pool, id)).Messages)
+		messages := get(stories.Find(ctx, pool, id)).Messages
+		for i, m := range messages {
+			messages[i].Steps = withCallsAtTheirStart(m.Steps, m.Calls)
+		}
+		show("story "+id, messages)
 	}
 
 	// Store.OutboxFigures sees only the last 31 days, so the samples are read with SQL.
 	var samples string
 	must(pool.QueryRow(ctx, `SELECT string_agg(aggregatetype || ' ' || waiting, ', ' ORDER BY minute, aggregatetype) FROM semel.activity_outbox`).Scan(&samples))
 	show("outbox samples", samples)
+}
+
+// withCallsAtTheirStart returns the steps as contents.txt has them: one for each call, at the time when it began.
+// A history has that step at the time of the call's last change.
+func withCallsAtTheirStart(steps []history.Step, calls []history.Call) []history.Step {
+	steps = slices.DeleteFunc(steps, func(s history.Step) bool { return s.Kind == history.CallBegan })
+	for _, c := range calls {
+		i := slices.IndexFunc(steps, func(s history.Step) bool {
+			return s.Kind == history.Called && s.Detail == c.Step+": "+c.State && s.At.Equal(c.UpdatedAt)
+		})
+		steps[i].At = c.CreatedAt
+	}
+	slices.SortStableFunc(steps, func(a, b history.Step) int { return a.At.Compare(b.At) })
+	return steps
 }
 
 func show[T any](name string, value T) {
