@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -13,7 +12,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
 // allocsMessages is the number of messages in a round of engine.allocs.
@@ -32,7 +31,11 @@ func (b *bench) allocs(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	engine := expect(handler.Processed, in.Process)
-	bare := (&bareSequence{pool: db.pool, claim: claimStatement(db.schema)}).handle
+	claim, err := db.claimStatement(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	bare := (&bareSequence{pool: db.pool, claim: claim}).handle
 
 	for _, handle := range activeSides(b, engine, bare) { // prepares the statements
 		if _, err := allocsPerMessage(ctx, 100, handle); err != nil {
@@ -106,7 +109,25 @@ func (s *bareSequence) handle(ctx context.Context, msg *handler.Message) error {
 	return tx.Commit(ctx)
 }
 
-// claimStatement returns the SQL of the engine's claim.
-func claimStatement(schemaName string) string {
-	return dedupstore.New(schemaName).QueueClaim(&pgx.Batch{}, dedup.Entry{}, dedupstore.Form{}, dedupstore.NewLimits(time.Second, time.Second)).SQL
+// claimStatement returns the SQL of the engine's claim. It watches a message, so that it works with any revision.
+func (db *database) claimStatement(ctx context.Context) (claim string, err error) {
+	config := db.pool.Config()
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeBatch: func(batch []pgtest.Statement) {
+		if len(batch) == 2 && batch[0].SQL == "begin" {
+			claim = batch[1].SQL
+		}
+	}}
+	pool, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return "", err
+	}
+	defer pool.Close()
+	in, err := db.inbox(pool, "bench", func(context.Context, pgx.Tx, *handler.Message) error { return nil })
+	if err != nil {
+		return "", err
+	}
+	if _, err := in.Process(ctx, &handler.Message{ID: newID()}); err != nil {
+		return "", err
+	}
+	return claim, nil
 }

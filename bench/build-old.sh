@@ -25,5 +25,8 @@ cp -R ../internal/testkit "$dir/library/internal/"
 cp go.mod go.sum "$dir"
 go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
 
-go build -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
+tags=
+grep -rq MaxRate "$dir/library/breaker/httpbreaker" || tags=nomaxrate
+
+go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

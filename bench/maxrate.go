@@ -139,10 +139,11 @@ func (u underMaxRate) replica(pool *pgxpool.Pool, schema string, server *httptes
 	if err != nil {
 		return nil, err
 	}
-	transport := httpbreaker.New(httpbreaker.Config{
-		Base: server.Client().Transport, Logger: silent(), MaxRate: ledger.Rate(u.perSecond, time.Second),
-		Name: func(r *http.Request) string { return r.URL.Path },
-	})
+	cfg := httpbreaker.Config{Base: server.Client().Transport, Logger: silent(), Name: func(r *http.Request) string { return r.URL.Path }}
+	if err := setMaxRate(&cfg, ledger, u.perSecond); err != nil {
+		return nil, err
+	}
+	transport := httpbreaker.New(cfg)
 	h := handler.Prepared(func(ctx context.Context, _ anyPayload, msg *handler.Message) ([]byte, error) {
 		return ledger.Do(ctx, msg, "book", postTo(transport, server.URL+msg.Type), calls.Options{KeyTTL: time.Hour})
 	}, func(ctx context.Context, tx pgx.Tx, _ anyPayload, _ []byte, msg *handler.Message) error {
