@@ -115,7 +115,7 @@ type run struct {
 func (s *Service) newRun(ctx context.Context) *run {
 	r := &run{
 		Service: s, log: s.cfg.Logger, tenants: s.newTenants(),
-		started: make(chan struct{}), checks: make(chan chan<- error), spare: primary.SpareOf(s.pool, primary.Readiness),
+		started: make(chan struct{}), checks: make(chan chan<- error), spare: primary.SpareOf(s.pool, primary.Probes),
 	}
 	lasting := context.WithoutCancel(ctx) // the end of ctx stops only intake; shutDown stops the rest
 

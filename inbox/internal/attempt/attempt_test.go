@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
@@ -80,14 +81,19 @@ func setup(t *testing.T) *testBundle {
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `CREATE TABLE effects (id text UNIQUE DEFERRABLE INITIALLY DEFERRED, tx bigint DEFAULT txid_current())`)
 	require.NoError(t, err)
+	return &testBundle{DB: db, runner: newRunner(t, db, db.Pool)}
+}
+
+func newRunner(t *testing.T, db *pgtest.DB, pool *pgxpool.Pool) *attempt.Runner {
+	t.Helper()
 	runner := attempt.New(attempt.Config{
-		Pool: primary.Watch(db.Pool), Schema: db.Schema, Consumer: "shipping", Handler: handle,
+		Pool: primary.Watch(pool), Schema: db.Schema, Consumer: "shipping", Handler: handle,
 		HandlerTimeout: time.Minute, LockTimeout: time.Minute, StatementTimeout: time.Minute,
 	}, stored.New(db.Schema, time.Minute).Of(dedup.ConsumerID("shipping")))
 	runner.BatchTime = time.Minute
 	runner.SetBatchLockTimeout(10 * time.Millisecond)
-	require.NoError(t, runner.ReadSettings(t.Context(), db.Pool))
-	return &testBundle{DB: db, runner: runner}
+	require.NoError(t, runner.ReadSettings(t.Context(), pool))
+	return runner
 }
 
 func (b *testBundle) job(id byte, action string) *attempt.Item {

@@ -32,12 +32,10 @@ func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err 
 		return "", err
 	}
 
-	// The pool may have no second connection to spare.
-	watcher, release, err := primary.SpareOf(r.cfg.Pool.Pool, primary.Checks).AcquireAny(ctx, r.cfg.Schema)
-	if err != nil {
-		return "", err
-	}
-	defer release()
+	// The watcher is outside of the pool, because searches may hold all of its connections.
+	watcher := primary.SpareOf(r.cfg.Pool.Pool, primary.Probes)
+	watcher.Enter()
+	defer watcher.Leave()
 
 	var request sync.WaitGroup
 	defer request.Wait()
@@ -53,9 +51,21 @@ func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err 
 			return "", nil // the request has ended, or the time is over, and no holder was seen
 		case <-time.After(50 * time.Millisecond):
 		}
-		err = watcher.QueryRow(ctx, r.sql("blockers"), pid).Scan(&session)
+		session, err = r.blockersOf(ctx, watcher, pid)
 	}
 	return session, err
+}
+
+// blockersOf describes the sessions for which the session pid waits. It holds the watcher's connection only for
+// that statement, so concurrent searches and the service's readiness hardly wait for each other.
+func (r *Runner) blockersOf(ctx context.Context, watcher *primary.Spare, pid int32) (sessions string, err error) {
+	conn, err := watcher.Acquire(ctx, r.cfg.Schema)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Release()
+	err = conn.QueryRow(ctx, r.sql("blockers"), pid).Scan(&sessions)
+	return sessions, err
 }
 
 // locksOf requests the locks that the engine takes for the message, in their order.

@@ -20,19 +20,20 @@ const (
 	// Leases are the renewals of leases.
 	Leases Purpose = iota
 
-	// Checks are the start checks, and the search for the holder of a lock.
+	// Checks are the start checks.
 	Checks
 
 	// Activity is the writes of activity.
 	Activity
 
-	// Readiness is a question to the server that reads no table, and so never waits for a lock.
-	Readiness
+	// Probes are the questions to the server that read no table, and so never wait for a lock: whether it is
+	// the primary, and which session holds a lock.
+	Probes
 )
 
 // spareConns limits the spare connections of each purpose, for any number of consumers, relays and schemas.
 // A schema must leave one of several to the other schemas, because its tables may be locked.
-var spareConns = [...]int32{Leases: 2, Checks: 2, Activity: 3, Readiness: 1}
+var spareConns = [...]int32{Leases: 2, Checks: 2, Activity: 3, Probes: 1}
 
 // spareAfter is how long a caller waits for the pool before it also asks for a spare connection.
 const spareAfter = 500 * time.Millisecond
