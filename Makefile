@@ -220,10 +220,10 @@ clusters: services-up ## fail real servers over under load (RUN=)
 bench: services-up ## measure the overhead (RUN= ROUNDS=5 FOR=5s OLD=)
 	@$(with_services) go -C bench run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR) -old '$(OLD)' $(BENCH_FLAGS)
 ifeq ($(OLD)$(BENCH_FLAGS),)
-	@if grep -qE -- '$(RUN)' <<<jetstream.vs_handwritten; then \
+	@if grep -qE -- '$(RUN)' <<<$$'jetstream.vs_handwritten\njetstream.vs_handwritten_100k'; then \
 		$(with_services) go -C suites/jetstream test -vet=off -timeout 0 -run '^TestBench$$' -rounds $(ROUNDS); \
 	fi
-	@if grep -qE -- '$(RUN)' <<<$$'sqs.vs_handwritten\nsqs.requests_per_message'; then \
+	@if grep -qE -- '$(RUN)' <<<$$'sqs.vs_handwritten\nsqs.vs_handwritten_100k\nsqs.requests_per_message'; then \
 		$(with_services) scripts/elasticmq.sh go -C transports/sqs/internal/systemtest test -timeout 0 -run '^TestBench$$' -rounds $(ROUNDS); \
 	fi
 endif

@@ -37,6 +37,9 @@ type bench struct {
 	letters  int
 	tenants  int
 
+	// payload is the size of a payload in the benchmarks that [large] can wrap.
+	payload int
+
 	// standby selects a private primary with a synchronous standby.
 	standby bool
 
@@ -56,27 +59,33 @@ type bench struct {
 type benchmark struct {
 	name    string
 	goal    goal.Goal
-	measure func(*bench, context.Context) (result, error)
+	measure measureFunc
 }
+
+type measureFunc = func(*bench, context.Context) (result, error)
 
 func benchmarks() []benchmark {
 	plain, five, batches := serviceLoad{handler: work}, serviceLoad{handler: workFive}, serviceLoad{handler: work, maxBatch: maxBatch}
 	return []benchmark{
 		{"inline.vs_handwritten", goal.AtLeast(0.95).Published(0.86), (*bench).inline},
+		{"inline.vs_handwritten_100k", goal.AtLeast(0.95), large((*bench).inline)},
 		{"inline.with_figures", goal.AtLeast(0.98).Published(1.1), (*bench).withFigures},
 		{"inline.remote_vs_handwritten", goal.AtLeast(1.2).Published(1.15), (*bench).remote},
 		{"duplicate.vs_handwritten", goal.AtLeast(2).Published(3.5).Noisy(), (*bench).duplicate},
 		{"duplicate.rewind_vs_handwritten", goal.AtLeast(4).Published(5.9).Noisy(), (*bench).rewind},
 		{"handwritten.vs_pgbench", goal.AtLeast(0.85).Published(0.88), (*bench).baselineAgainstPgbench},
 		{"service.kafka", goal.AtLeast(0.85).Published(0.76), onBroker(openKafka, 1, plain.local)},
+		{"service.kafka_100k", goal.AtLeast(0.85), large(onBroker(openKafka, 1, plain.local))},
 		{"service.kafka_remote", goal.AtLeast(1.15).Published(1.04), onBroker(openKafka, 1, plain.remote)},
 		{"service.amqp", goal.AtLeast(0.85).Published(0.92), onBroker(openAMQP, 1, plain.local)},
+		{"service.amqp_100k", goal.AtLeast(0.85), large(onBroker(openAMQP, 1, plain.local))},
 		{"service.amqp_remote", goal.AtLeast(1.15).Published(1.11), onBroker(openAMQP, 1, plain.remote)},
 		{"service.five.kafka", goal.AtLeast(0.85).Published(0.73), onBroker(openKafka, 1, five.local)},
 		{"service.five.kafka_remote", goal.AtLeast(1).Published(0.99), onBroker(openKafka, 1, five.remote)},
 		{"service.five.amqp", goal.AtLeast(0.85).Published(0.94), onBroker(openAMQP, 1, five.local)},
 		{"service.five.amqp_remote", goal.AtLeast(1).Published(1.04), onBroker(openAMQP, 1, five.remote)},
 		{"service.batch.kafka", goal.AtLeast(1.5).Published(2.2), onBroker(openKafka, 1, batches.local)},
+		{"service.batch.kafka_100k", goal.AtLeast(1.5), large(onBroker(openKafka, 1, batches.local))},
 		{"service.batch.kafka_remote", goal.AtLeast(1.5).Published(2.9), onBroker(openKafka, 1, batches.remote)},
 		{"service.batch.amqp", goal.AtLeast(1.5).Published(1.9), onBroker(openAMQP, 1, batches.local)},
 		{"service.batch.amqp_remote", goal.AtLeast(1.5).Published(2.3), onBroker(openAMQP, 1, batches.remote)},
@@ -94,10 +103,12 @@ func benchmarks() []benchmark {
 		{"maxrate.statements_at_100", goal.AtMost(40).Published(32), underMaxRate{100, 1000}.measure(statementsPerRequest)},
 		{"maxrate.other_account_s", goal.AtMost(3), underMaxRate{5, 10_000}.measure(otherAccountsWait)},
 		{"calls.slow_per_s", goal.AtLeast(250).Published(359), (*bench).slowCalls},
-		{"calls.vs_handwritten_300", goal.AtLeast(0.8).Published(0.51), ledgerCalls(payloadBytes)},
-		{"calls.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.62), ledgerCalls(documentBytes)},
-		{"idempotency.vs_handwritten_300", goal.AtLeast(0.8).Published(0.91), apiRequests(payloadBytes)},
-		{"idempotency.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.96), apiRequests(documentBytes)},
+		{"calls.vs_handwritten_300", goal.AtLeast(0.8).Published(0.51), (*bench).ledgerCalls},
+		{"calls.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.62), large((*bench).ledgerCalls)},
+		{"idempotency.vs_handwritten_300", goal.AtLeast(0.8).Published(0.91), (*bench).apiRequests},
+		{"idempotency.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.96), large((*bench).apiRequests)},
+		{"idempotency.remote_vs_handwritten_300", goal.AtLeast(1), (*bench).remoteAPIRequests},
+		{"idempotency.remote_vs_handwritten_100k", goal.AtLeast(1), large((*bench).remoteAPIRequests)},
 		{"inline.strict_vs_handwritten", goal.AtLeast(0.85).Published(0.82), (*bench).strict},
 		{"strict.catch_up_s", goal.AtMost(5).Published(0.9).Noisy(), (*bench).busyKey},
 		{"hotkey.others_2000_s", goal.AtMost(3).Published(0.09).Noisy(), behindHotKeys(hotKeys{keys: 1, rows: 2000, arrive: byStoreAll})},
@@ -141,14 +152,17 @@ func benchmarks() []benchmark {
 		{"dlq.replay.vs_stored", goal.AtLeast(0.8).Published(0.74), (*bench).bulkReplay},
 		{"story.show_ms", goal.AtMost(200).Published(37).Noisy(), (*bench).storyShow},
 		{"outbox.write.vs_insert", goal.AtLeast(0.9).Published(0.97), (*bench).outboxWrite},
+		{"outbox.write.vs_insert_100k", goal.AtLeast(0.9), large((*bench).outboxWrite)},
 		{"outbox.notify_tax", goal.AtLeast(0.95).Published(0.97), (*bench).notifyTax},
 		{"relay.db.vs_skip_locked", goal.AtLeast(1.1).Published(1.38), (*bench).relayDB},
 		{"relay.db.vs_skip_locked_best", goal.AtLeast(1.1).Published(0.95), (*bench).relayBest},
 		{"relay.hot_key.vs_skip_locked", goal.AtLeast(0.9).Published(1.04).Noisy(), (*bench).relayHot},
 		{"relay.held_snapshot", goal.AtLeast(0.8).Published(0.87), (*bench).relayHeld},
 		{"relay.kafka.vs_handwritten", goal.AtLeast(1).Published(1.18), (*bench).relayKafka},
+		{"relay.kafka.vs_handwritten_100k", goal.AtLeast(1), large((*bench).relayKafka)},
 		{"relay.hot_key.kafka", goal.AtLeast(0.8).Published(0.92).Noisy(), (*bench).relayKafkaHot},
 		{"relay.amqp.vs_handwritten", goal.AtLeast(1).Published(0.79), (*bench).relayAMQP},
+		{"relay.amqp.vs_handwritten_100k", goal.AtLeast(1), large((*bench).relayAMQP)},
 		{"relay.hot_key.amqp", goal.None().Published(0.1).Noisy(), (*bench).relayAMQPHot},
 		{"relay.writers_p99", goal.AtMost(1.2).Published(1.24), (*bench).relayWriters},
 		{"relay.latency_over_raw_ms", goal.AtMost(20).Published(11.2).Noisy(), (*bench).relayLatency},
@@ -166,7 +180,9 @@ func benchmarks() []benchmark {
 		{"takeover.kafka_s", goal.AtMost(50).Published(46), takeover(kafkaPartitions)},
 		{"chain.latency_ms", goal.AtMost(60).Published(17).Noisy(), (*bench).chainLatency},
 		{"webhook.vs_handwritten", goal.AtLeast(0.9).Published(0.64), (*bench).webhookEffect},
+		{"webhook.vs_handwritten_100k", goal.AtLeast(0.9), large((*bench).webhookEffect)},
 		{"webhook.accept.vs_handwritten", goal.AtLeast(1).Published(1.51), (*bench).webhookAccept},
+		{"webhook.accept.vs_handwritten_100k", goal.AtLeast(1), large((*bench).webhookAccept)},
 		{"webhook.store.vs_insert", goal.AtLeast(0.8).Published(0.73), (*bench).webhookStore},
 		{"webhook.latency_over_bare_ms", goal.AtMost(5).Published(0.8).Noisy(), (*bench).webhookLatency},
 		{"tenants.ready_s", goal.AtMost(30).Published(14), (*bench).manyTenants},

@@ -35,13 +35,13 @@ func onBroker(open openBroker, size int, measure func(*bench, context.Context, *
 			return result{}, err
 		}
 		defer db.drop()
-		k, drop, err := open(ctx, newMessages(b.messages), size)
+		k, drop, err := open(ctx, b.newMessages(b.messages), size)
 		if err != nil {
 			return result{}, err
 		}
 		defer drop()
 		r, err := measure(b, ctx, db, k)
-		r.details = append(r.details, fmt.Sprintf("%d messages of %d bytes, %d workers", b.messages, payloadBytes, workers))
+		r.details = append(r.details, fmt.Sprintf("%d messages of %d bytes, %d workers", b.messages, b.payload, workers))
 		return r, err
 	}
 }

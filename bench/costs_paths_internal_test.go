@@ -131,7 +131,7 @@ func requestedByHand(t *testing.T, _, watched *database) prepareRound {
 }
 
 func requested(t *testing.T, _, watched *database) prepareRound {
-	api, err := watched.bookingAPI()
+	api, err := watched.bookingAPI(watched.pool)
 	require.NoError(t, err)
 	return requestsTo(t, api)
 }

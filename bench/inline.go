@@ -32,18 +32,23 @@ const remoteWorkers = 8
 
 // remote is like inline, with a delay added to each round trip.
 func (b *bench) remote(ctx context.Context) (result, error) {
-	defer network.SpareProcessors(remoteWorkers)()
 	db, err := newDatabase(ctx, remoteWorkers)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	pool, err := newPool(ctx, db.schema, remoteWorkers, network.Dial)
+	return db.remotely(ctx, remoteWorkers, func(pool *pgxpool.Pool) (result, error) { return b.againstBaseline(ctx, db, pool, remoteWorkers) })
+}
+
+// remotely calls measure with a pool for n workers, which adds a delay to each round trip.
+func (db *database) remotely(ctx context.Context, n int, measure func(*pgxpool.Pool) (result, error)) (result, error) {
+	defer network.SpareProcessors(n)()
+	pool, err := newPool(ctx, db.schema, n, network.Dial)
 	if err != nil {
 		return result{}, err
 	}
 	defer pool.Close()
-	r, err := b.againstBaseline(ctx, db, pool, remoteWorkers)
+	r, err := measure(pool)
 	r.details = append(r.details, fmt.Sprintf("%s added to each round trip", network.TripDelay))
 	return r, err
 }
@@ -54,7 +59,7 @@ func (b *bench) againstBaseline(ctx context.Context, db *database, pool *pgxpool
 		return result{}, err
 	}
 	baseline := &handwritten.Consumer{Pool: pool, ID: consumerID, Work: work}
-	return b.sameLoad(ctx, n, fresh, expect(handler.Processed, in.Process), expectNew(baseline))
+	return b.sameNewMessages(ctx, n, expect(handler.Processed, in.Process), expectNew(baseline))
 }
 
 // duplicate compares the rates at which duplicates are detected. Each worker
@@ -101,6 +106,13 @@ func (b *bench) sameLoad(ctx context.Context, n int, next func(int) func() *hand
 	}
 	r, err := b.pairs(ctx, loaded("semel", semel), loaded("handwritten", baseline))
 	r.details = append(r.details, fmt.Sprintf("%d workers", n))
+	return r, err
+}
+
+// sameNewMessages is [bench.sameLoad] with new messages.
+func (b *bench) sameNewMessages(ctx context.Context, n int, semel, baseline handleFunc) (result, error) {
+	r, err := b.sameLoad(ctx, n, b.fresh, semel, baseline)
+	r.details = append(r.details, fmt.Sprintf("%d bytes", b.payload))
 	return r, err
 }
 

@@ -72,7 +72,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (err erro
 const fewestEvents = 10_000
 
 func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
-	b := &bench{stdout: stdout, stderr: stderr, args: args}
+	b := &bench{stdout: stdout, stderr: stderr, args: args, payload: payloadBytes}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	names := flags.String("run", "", "run only the benchmarks that match this regular expression")

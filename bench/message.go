@@ -52,10 +52,12 @@ func messageOf(size int) *handler.Message {
 	return &handler.Message{ID: newID(), Type: "payment.booked", Key: []byte(account), Payload: payload}
 }
 
-func newMessages(n int) []*handler.Message {
+func newMessages(n int) []*handler.Message { return messagesOf(n, payloadBytes) }
+
+func messagesOf(n, size int) []*handler.Message {
 	msgs := make([]*handler.Message, n)
 	for i := range msgs {
-		msgs[i] = newMessage()
+		msgs[i] = messageOf(size)
 	}
 	return msgs
 }

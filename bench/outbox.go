@@ -27,7 +27,7 @@ func (b *bench) outboxWrite(ctx context.Context) (result, error) {
 	baseline := db.inTransaction(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		return handwritten.Write(ctx, tx, aggregateType, msg)
 	})
-	return b.sameLoad(ctx, workers, fresh, db.writeEvent(), baseline)
+	return b.sameNewMessages(ctx, workers, db.writeEvent(), baseline)
 }
 
 // writeEvent returns a function that writes one event per transaction.

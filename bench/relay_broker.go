@@ -23,20 +23,20 @@ type destination interface {
 
 // againstHandwrittenRelays compares Semel's relays with handwritten ones, from the table to the broker.
 func (b *bench) againstHandwrittenRelays(ctx context.Context, o destination, n int) (result, error) {
-	n = max(n, fewestEvents) // of a backlog that fits into the window, only the marks would be timed
+	n = max(n, 4*confirmWindow) // of a backlog that fits into the window, only the marks would be timed
 	db, err := newDatabase(ctx, relayConns)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	msgs := newMessages(n)
+	msgs := b.newMessages(n)
 	l, err := db.newBacklog(ctx, "backlog", n, oneByOne(msgs))
 	if err != nil {
 		return result{}, err
 	}
 	ours, theirs := side{"relays", l.relayedTo(o)}, side{"handwritten", l.drainedTo(o)}
 	r, err := b.compareWarm(ctx, ratio(rateFormat), delivering(o, msgs, ours), delivering(o, msgs, theirs))
-	r.details = append(r.details, fmt.Sprintf("%d of each, batch %d, %d events of %d bytes", instances, brokerBatch, n, payloadBytes))
+	r.details = append(r.details, fmt.Sprintf("%d of each, batch %d, %d events of %d bytes", instances, brokerBatch, n, b.payload))
 	return r, err
 }
 

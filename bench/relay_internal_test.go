@@ -288,7 +288,7 @@ func TestRun_Outbox(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr bytes.Buffer
 
-	err := run(t.Context(), []string{"-run", `^outbox\.write|^relay\.db\.vs_skip_locked$`, "-rounds", "1", "-for", "1s", "-events", "20000"}, &stdout, &stderr)
+	err := run(t.Context(), []string{"-run", `^outbox\.write\.vs_insert$|^relay\.db\.vs_skip_locked$`, "-rounds", "1", "-for", "1s", "-events", "20000"}, &stdout, &stderr)
 
 	require.NoError(t, err, stderr.String())
 	require.Regexp(t, `(?m)^BENCH outbox\.write\.vs_insert [0-9.]+ \(goal >= 0\.9: .*\[semel [0-9]+/s, handwritten [0-9]+/s\]`, stdout.String())

@@ -12,15 +12,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/idempotency"
 )
-
-// documentBytes is the size of a large request, such as an invoice with its lines.
-const documentBytes = 100_000
 
 // receipt is the response to each request.
 const receipt = `{"status":"booked"}`
@@ -45,29 +43,41 @@ func (b booking) book(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// apiRequests compares HTTP requests with new idempotency keys, and bodies of size bytes.
-func apiRequests(size int) func(*bench, context.Context) (result, error) {
-	return func(b *bench, ctx context.Context) (result, error) {
-		db, err := newDatabase(ctx, workers)
-		if err != nil {
-			return result{}, err
-		}
-		defer db.drop()
-		api, err := db.bookingAPI()
-		if err != nil {
-			return result{}, err
-		}
-		ours := newTestServer(api)
-		defer ours.Close()
-		theirs := newTestServer(&handwritten.API{Pool: db.pool, Work: bookRequest})
-		defer theirs.Close()
-		return b.sameEffects(ctx, db, callers, size, ours.send, theirs.send)
+// apiRequests compares HTTP requests with new idempotency keys.
+func (b *bench) apiRequests(ctx context.Context) (result, error) {
+	db, err := newDatabase(ctx, workers)
+	if err != nil {
+		return result{}, err
 	}
+	defer db.drop()
+	return b.requestsOn(ctx, db, db.pool)
+}
+
+// remoteAPIRequests is like apiRequests, with a delay added to each round trip to the database.
+func (b *bench) remoteAPIRequests(ctx context.Context) (result, error) {
+	db, err := newDatabase(ctx, workers)
+	if err != nil {
+		return result{}, err
+	}
+	defer db.drop()
+	return db.remotely(ctx, workers, func(pool *pgxpool.Pool) (result, error) { return b.requestsOn(ctx, db, pool) })
+}
+
+func (b *bench) requestsOn(ctx context.Context, db *database, pool *pgxpool.Pool) (result, error) {
+	api, err := db.bookingAPI(pool)
+	if err != nil {
+		return result{}, err
+	}
+	ours := newTestServer(api)
+	defer ours.Close()
+	theirs := newTestServer(&handwritten.API{Pool: pool, Work: bookRequest})
+	defer theirs.Close()
+	return b.sameEffects(ctx, db, callers, ours.send, theirs.send)
 }
 
 // bookingAPI returns [bookRequest] behind Semel's idempotency keys.
-func (db *database) bookingAPI() (http.Handler, error) {
-	keys, err := idempotency.New(db.pool, "bench", idempotency.Config{
+func (db *database) bookingAPI(pool *pgxpool.Pool) (http.Handler, error) {
+	keys, err := idempotency.New(pool, "bench", idempotency.Config{
 		Schema: db.schema, Logger: silent(), Scope: func(*http.Request) string { return "shop" },
 	})
 	if err != nil {
@@ -94,26 +104,24 @@ func bookRequest(ctx context.Context, tx pgx.Tx, body []byte) ([]byte, error) {
 	return []byte(receipt), b.book(ctx, tx)
 }
 
-// ledgerCalls compares messages of size bytes, each of which is sent to a provider before its effect.
-func ledgerCalls(size int) func(*bench, context.Context) (result, error) {
-	return func(b *bench, ctx context.Context) (result, error) {
-		db, err := newDatabase(ctx, workers)
-		if err != nil {
-			return result{}, err
-		}
-		defer db.drop()
-		provider := newProvider()
-		defer provider.Close()
-		h, err := db.callThroughLedger(provider)
-		if err != nil {
-			return result{}, err
-		}
-		in, err := db.inbox(db.pool, "bench", h)
-		if err != nil {
-			return result{}, err
-		}
-		return b.sameEffects(ctx, db, workers, size, expect(handler.Processed, in.Process), db.callByHand(provider))
+// ledgerCalls compares messages that are each sent to a provider before their effect.
+func (b *bench) ledgerCalls(ctx context.Context) (result, error) {
+	db, err := newDatabase(ctx, workers)
+	if err != nil {
+		return result{}, err
 	}
+	defer db.drop()
+	provider := newProvider()
+	defer provider.Close()
+	h, err := db.callThroughLedger(provider)
+	if err != nil {
+		return result{}, err
+	}
+	in, err := db.inbox(db.pool, "bench", h)
+	if err != nil {
+		return result{}, err
+	}
+	return b.sameEffects(ctx, db, workers, expect(handler.Processed, in.Process), db.callByHand(provider))
 }
 
 // newProvider returns a server that sends a receipt for each request.
@@ -151,14 +159,12 @@ func (db *database) callByHand(provider testServer) handleFunc {
 	}
 }
 
-// sameEffects is [bench.sameLoad] with new messages of size bytes, each of which must have one effect.
-func (b *bench) sameEffects(ctx context.Context, db *database, n, size int, semel, baseline handleFunc) (result, error) {
-	next := func(int) func() *handler.Message { return func() *handler.Message { return messageOf(size) } }
-	r, err := b.sameLoad(ctx, n, next, db.counting(semel), db.counting(baseline))
+// sameEffects is [bench.sameNewMessages], and checks that each message has one effect.
+func (b *bench) sameEffects(ctx context.Context, db *database, n int, semel, baseline handleFunc) (result, error) {
+	r, err := b.sameNewMessages(ctx, n, db.counting(semel), db.counting(baseline))
 	if err != nil {
 		return result{}, err
 	}
-	r.details = append(r.details, fmt.Sprintf("%d bytes", size))
 	return r, db.checkEffects(ctx)
 }
 

@@ -17,10 +17,10 @@ func TestRun_RequestsAndCalls(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr bytes.Buffer
 
-	err := run(t.Context(), []string{"-run", `^(calls|idempotency)\.vs_handwritten_`, "-rounds", "1", "-for", "300ms"}, &stdout, &stderr)
+	err := run(t.Context(), []string{"-run", `^(calls|idempotency)\.(remote_)?vs_handwritten_`, "-rounds", "1", "-for", "300ms"}, &stdout, &stderr)
 
 	require.NoError(t, err, stderr.String())
-	require.Len(t, regexp.MustCompile(`(?m)^BENCH \S+ [0-9.]+ .*\b(300|100000) bytes`).FindAllString(stdout.String(), -1), 4, stdout.String())
+	require.Len(t, regexp.MustCompile(`(?m)^BENCH \S+ [0-9.]+ .*\b(300|100000) bytes`).FindAllString(stdout.String(), -1), 6, stdout.String())
 }
 
 func TestRun_HotKeysAndMaxRate(t *testing.T) {

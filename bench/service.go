@@ -12,7 +12,6 @@ import (
 
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/bench/handwritten"
-	"github.com/semel-go/semel/bench/internal/network"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
@@ -30,15 +29,7 @@ func (l serviceLoad) local(b *bench, ctx context.Context, db *database, k broker
 
 // remote adds a delay to each round trip to the database.
 func (l serviceLoad) remote(b *bench, ctx context.Context, db *database, k broker) (result, error) {
-	defer network.SpareProcessors(workers)()
-	pool, err := newPool(ctx, db.schema, workers, network.Dial)
-	if err != nil {
-		return result{}, err
-	}
-	defer pool.Close()
-	r, err := b.serviceOn(ctx, db, pool, k, l)
-	r.details = append(r.details, fmt.Sprintf("%s added to each round trip", network.TripDelay))
-	return r, err
+	return db.remotely(ctx, workers, func(pool *pgxpool.Pool) (result, error) { return b.serviceOn(ctx, db, pool, k, l) })
 }
 
 func (b *bench) serviceOn(ctx context.Context, db *database, pool *pgxpool.Pool, k broker, l serviceLoad) (result, error) {

@@ -29,7 +29,7 @@ func (b *bench) sqlTx(ctx context.Context) (result, error) {
 	baseline := stdlib.OpenDB(*db.pool.Config().ConnConfig)
 	defer func() { _ = baseline.Close() }()
 	baseline.SetMaxIdleConns(workers)
-	return b.sameLoad(ctx, workers, fresh, expect(handler.Processed, in.Process), func(ctx context.Context, msg *handler.Message) error {
+	return b.sameNewMessages(ctx, workers, expect(handler.Processed, in.Process), func(ctx context.Context, msg *handler.Message) error {
 		return handleWithStdlib(ctx, baseline, msg)
 	})
 }

@@ -21,5 +21,5 @@ func (b *bench) strict(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	baseline := &handwritten.Consumer{Pool: db.pool, ID: consumerID, Work: work}
-	return b.sameLoad(ctx, workers, fresh, expect(handler.Processed, in.Process), expectNew(baseline))
+	return b.sameNewMessages(ctx, workers, expect(handler.Processed, in.Process), expectNew(baseline))
 }

@@ -139,11 +139,20 @@ func (e *endpoint) close() {
 	}
 }
 
-// call sends an event with the message's id. The id of its charge, which is Semel's key, holds the message's account.
+// eventOf returns an event with the message's id. The id of its charge, which is Semel's key, holds the message's
+// account. A payload that is larger than the event becomes a field of the charge.
+func eventOf(msg *handler.Message) string {
+	charge := fmt.Sprintf(`%s%024s"`, chargePrefix, msg.Key)
+	if len(msg.Payload) > len(stripeEvent) {
+		charge += `, "lines": ` + string(msg.Payload)
+	}
+	event := strings.Replace(stripeEvent, "ID", "evt_"+msg.ID, 1)
+	return strings.Replace(event, chargeID+`"`, charge, 1)
+}
+
+// call sends the message's event.
 func (e *endpoint) call(ctx context.Context, msg *handler.Message) error {
-	body := strings.Replace(stripeEvent, "ID", "evt_"+msg.ID, 1)
-	body = strings.Replace(body, chargeID, fmt.Sprintf("%s%024s", chargePrefix, msg.Key), 1)
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, strings.NewReader(body))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, strings.NewReader(eventOf(msg)))
 	if err != nil {
 		return err
 	}

@@ -46,8 +46,8 @@ func (b *bench) compareReceivers(ctx context.Context, accept acceptOf) (result, 
 		return result{}, err
 	}
 	theirs := db.handwrittenReceiver(bookCharge)
-	r, err := b.compareWarm(ctx, ratio(rateFormat), ours.calledFor(b.round), theirs.calledFor(b.round))
-	r.details = append(r.details, fmt.Sprintf("%d connections, %d workers, events of %d bytes", callers, workers, len(stripeEvent)))
+	r, err := b.compareWarm(ctx, ratio(rateFormat), ours.calledFor(b.round, b.fresh), theirs.calledFor(b.round, b.fresh))
+	r.details = append(r.details, fmt.Sprintf("%d connections, %d workers, events of %d bytes", callers, workers, len(eventOf(messageOf(b.payload)))))
 	return r, err
 }
 
@@ -109,7 +109,7 @@ func (db *database) handwrittenReceiver(h handler.Func) *receiver {
 }
 
 // calledFor returns a side whose provider sends new callbacks for d, starting with empty tables.
-func (r *receiver) calledFor(d time.Duration) side {
+func (r *receiver) calledFor(d time.Duration, next func(int) func() *handler.Message) side {
 	return r.db.checked(side{r.name, func(ctx context.Context) (float64, error) {
 		if err := r.db.exec(ctx, `TRUNCATE inbox_messages, processed_messages, callbacks`); err != nil {
 			return 0, err
@@ -117,7 +117,7 @@ func (r *receiver) calledFor(d time.Duration) side {
 		return r.serve(ctx, func(ctx context.Context, e *endpoint) error {
 			ctx, restore := labelled(ctx, "provider")
 			defer restore()
-			_, err := rate(ctx, callers, d, fresh, r.db.counting(e.call))
+			_, err := rate(ctx, callers, d, next, r.db.counting(e.call))
 			return err
 		})
 	}})

@@ -25,30 +25,38 @@ import (
 
 var (
 	benchRounds   = flag.Int("rounds", 0, "pairs of rounds of TestBench; 0 skips it")
-	benchMessages = flag.Int("messages", 20_000, "messages of each round of TestBench")
+	benchMessages = flag.Int("messages", 20_000, "messages of each round of TestBench; a tenth with large payloads")
 )
 
 const benchWorkers = 16
 
-// TestBench prints the line of make bench that needs nats-server. Its value does not fail the test.
+// backlog is the input of a round.
+type backlog struct{ messages, bytes int }
+
+// TestBench prints the lines of make bench that need nats-server. Their values do not fail the test.
 func TestBench(t *testing.T) {
 	if *benchRounds < 1 {
 		t.Skip("use make bench RUN=jetstream")
 	}
+	var summary goal.Summary
+	compare(t, &summary, "jetstream.vs_handwritten", goal.AtLeast(0.8).Published(0.78), backlog{*benchMessages, 300})
+	compare(t, &summary, "jetstream.vs_handwritten_100k", goal.AtLeast(0.8), backlog{*benchMessages / 10, 100_000})
+	fmt.Println(&summary)
+}
+
+func compare(t *testing.T, summary *goal.Summary, name string, g goal.Goal, input backlog) {
 	var ratios []float64
 	var rates [2][]float64
 	sides := [2]side{withSemel, handwritten}
 	for round := range *benchRounds {
 		for _, i := range []int{round % 2, 1 - round%2} {
-			rates[i] = append(rates[i], measure(t, sides[i]))
+			rates[i] = append(rates[i], measure(t, sides[i], input))
 		}
 		ratios = append(ratios, rates[0][round]/rates[1][round])
 	}
-	var summary goal.Summary
-	fmt.Printf("BENCH jetstream.vs_handwritten %.3f (%s; min %.3f, max %.3f of %d pairs; [Semel %.0f/s, handwritten %.0f/s])\n",
-		median(ratios), summary.Judge("jetstream.vs_handwritten", goal.AtLeast(0.8).Published(0.78), median(ratios)),
+	fmt.Printf("BENCH %s %.3f (%s; min %.3f, max %.3f of %d pairs; [Semel %.0f/s, handwritten %.0f/s])\n",
+		name, median(ratios), summary.Judge(name, g, median(ratios)),
 		slices.Min(ratios), slices.Max(ratios), len(ratios), median(rates[0]), median(rates[1]))
-	fmt.Println(&summary)
 }
 
 func median(values []float64) float64 {
@@ -60,9 +68,9 @@ func median(values []float64) float64 {
 type side func(ctx context.Context, b *testBundle, pool *pgxpool.Pool) error
 
 // measure times one side from its start until the server has all acknowledgements of a backlog.
-func measure(t *testing.T, consume side) (rate float64) {
+func measure(t *testing.T, consume side, input backlog) (rate float64) {
 	require.True(t, t.Run("Round", func(t *testing.T) {
-		b, n := setup(t, newBroker(t, natsjs.ConsumerConfig{})), *benchMessages
+		b, n := setup(t, newBroker(t, natsjs.ConsumerConfig{})), input.messages
 		_, err := b.Pool.Exec(t.Context(), `
 			CREATE TABLE accounts (id int PRIMARY KEY, balance bigint);
 			INSERT INTO accounts SELECT generate_series(0, 9999), 0;
@@ -70,7 +78,7 @@ func measure(t *testing.T, consume side) (rate float64) {
 		require.NoError(t, err)
 		msgs := make([]*handler.Message, n)
 		for i := range msgs {
-			msgs[i] = &handler.Message{ID: outbox.NewID(), Type: "paid", Key: fmt.Append(nil, rand.N(10_000)), Payload: bytes.Repeat([]byte("x"), 300)}
+			msgs[i] = &handler.Message{ID: outbox.NewID(), Type: "paid", Key: fmt.Append(nil, rand.N(10_000)), Payload: bytes.Repeat([]byte("x"), input.bytes)}
 		}
 		b.publish(t, msgs...)
 

@@ -29,25 +29,39 @@ import (
 
 var (
 	benchRounds   = flag.Int("rounds", 0, "pairs of rounds of TestBench; 0 skips it")
-	benchMessages = flag.Int("messages", 10_000, "messages of each round of TestBench")
+	benchMessages = flag.Int("messages", 10_000, "messages of each round of TestBench; a tenth with large payloads")
 )
 
 const benchWorkers = 16
+
+// backlog is the input of a round.
+type backlog struct{ messages, bytes int }
 
 // TestBench prints the lines of make bench that need the AWS SDK. Their values do not fail it.
 func TestBench(t *testing.T) {
 	if *benchRounds < 1 {
 		t.Skip("use make bench RUN=sqs")
 	}
-	var ratios, requests []float64
+	var summary goal.Summary
+	requests := compare(t, &summary, "sqs.vs_handwritten", goal.AtLeast(0.8).Published(0.81), backlog{*benchMessages, 300})
+	fmt.Printf("BENCH sqs.requests_per_message %.3f (%s; min %.3f, max %.3f of %d rounds)\n",
+		median(requests), summary.Judge("sqs.requests_per_message", goal.AtMost(0.25).Published(0.2), median(requests)),
+		slices.Min(requests), slices.Max(requests), len(requests))
+	compare(t, &summary, "sqs.vs_handwritten_100k", goal.AtLeast(0.8), backlog{*benchMessages / 10, 100_000})
+	fmt.Println(&summary)
+}
+
+// compare prints the ratio of the rates. It returns Semel's requests per message in each round.
+func compare(t *testing.T, summary *goal.Summary, name string, g goal.Goal, input backlog) (requests []float64) {
+	var ratios []float64
 	var rates [2][]float64
 	sides := [2]side{withSemel, handwritten}
 	for _, s := range sides {
-		measure(t, s) // Java compiles the emulator meanwhile
+		measure(t, s, input) // Java compiles the emulator meanwhile
 	}
 	for round := range *benchRounds {
 		for _, i := range []int{round % 2, 1 - round%2} {
-			rate, perMessage := measure(t, sides[i])
+			rate, perMessage := measure(t, sides[i], input)
 			rates[i] = append(rates[i], rate)
 			if i == 0 {
 				requests = append(requests, perMessage)
@@ -55,14 +69,10 @@ func TestBench(t *testing.T) {
 		}
 		ratios = append(ratios, rates[0][round]/rates[1][round])
 	}
-	var summary goal.Summary
-	fmt.Printf("BENCH sqs.vs_handwritten %.3f (%s; min %.3f, max %.3f of %d pairs; [Semel %.0f/s, handwritten %.0f/s])\n",
-		median(ratios), summary.Judge("sqs.vs_handwritten", goal.AtLeast(0.8).Published(0.81), median(ratios)),
+	fmt.Printf("BENCH %s %.3f (%s; min %.3f, max %.3f of %d pairs; [Semel %.0f/s, handwritten %.0f/s])\n",
+		name, median(ratios), summary.Judge(name, g, median(ratios)),
 		slices.Min(ratios), slices.Max(ratios), len(ratios), median(rates[0]), median(rates[1]))
-	fmt.Printf("BENCH sqs.requests_per_message %.3f (%s; min %.3f, max %.3f of %d rounds)\n",
-		median(requests), summary.Judge("sqs.requests_per_message", goal.AtMost(0.25).Published(0.2), median(requests)),
-		slices.Min(requests), slices.Max(requests), len(requests))
-	fmt.Println(&summary)
+	return requests
 }
 
 func median(values []float64) float64 {
@@ -74,9 +84,9 @@ func median(values []float64) float64 {
 type side func(ctx context.Context, b *testBundle, pool *pgxpool.Pool, client *awssqs.Client) error
 
 // measure times one side from its start until it has deleted a whole backlog.
-func measure(t *testing.T, consume side) (rate, requestsPerMessage float64) {
+func measure(t *testing.T, consume side, input backlog) (rate, requestsPerMessage float64) {
 	require.True(t, t.Run("Round", func(t *testing.T) {
-		b, n := setup(t, sqstest.Spec{Visibility: 30}), *benchMessages
+		b, n := setup(t, sqstest.Spec{Visibility: 30}), input.messages
 		_, err := b.Pool.Exec(t.Context(), `
 			CREATE TABLE accounts (id int PRIMARY KEY, balance bigint);
 			INSERT INTO accounts SELECT generate_series(0, 9999), 0;
@@ -84,7 +94,7 @@ func measure(t *testing.T, consume side) (rate, requestsPerMessage float64) {
 		require.NoError(t, err)
 		msgs := make([]*handler.Message, n)
 		for i := range msgs {
-			msgs[i] = &handler.Message{ID: outbox.NewID(), Type: "paid", Key: fmt.Append(nil, rand.N(10_000)), Payload: bytes.Repeat([]byte("x"), 300)}
+			msgs[i] = &handler.Message{ID: outbox.NewID(), Type: "paid", Key: fmt.Append(nil, rand.N(10_000)), Payload: bytes.Repeat([]byte("x"), input.bytes)}
 		}
 		require.NoError(t, errors.Join(QueueRelay(sqstest.Client(), b.queue.URL).Publisher.Publish(t.Context(), msgs)...))
 
