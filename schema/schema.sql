@@ -842,7 +842,7 @@ CREATE TABLE semel.schema_migrations (
 CREATE TABLE semel.timers (
     -- Above every seq of inbox_messages, so that lists show timers last. A timer gets a new seq in the
     -- inbox.
-    seq bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    seq bigint NOT NULL GENERATED ALWAYS AS IDENTITY (START WITH 1000000000000001),
     due_at timestamptz NOT NULL,
     set_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     fingerprint bigint,
@@ -1106,7 +1106,7 @@ CREATE FUNCTION semel.consumer_id(name text)
 -- entry -1.
 CREATE FUNCTION semel.dead_letter_deltas(ids bigint[])
     RETURNS TABLE(id bigint, count integer, kind_id bigint, group_id bigint, died_at timestamp with time zone, consumer_id integer, reason text, message_type text, state text, owner text)
-    LANGUAGE plpgsql STABLE
+    LANGUAGE plpgsql STABLE ROWS 100
     SET search_path=pg_catalog, pg_temp
     SET enable_seqscan=off
     SET jit=off

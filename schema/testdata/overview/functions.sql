@@ -10,7 +10,8 @@ SELECT
             CASE p.provolatile WHEN 'i' THEN 'IMMUTABLE' WHEN 's' THEN 'STABLE' END,
             CASE WHEN p.proisstrict THEN 'STRICT' END,
             CASE p.proparallel WHEN 's' THEN 'PARALLEL SAFE' WHEN 'r' THEN 'PARALLEL RESTRICTED' END,
-            CASE WHEN p.prosecdef THEN 'SECURITY DEFINER' END
+            CASE WHEN p.prosecdef THEN 'SECURITY DEFINER' END,
+            CASE WHEN p.proretset AND p.prorows <> 1000 THEN 'ROWS ' || p.prorows END
         ),
         'SET ' || array_to_string(p.proconfig, E'\n    SET ')
     ),
