@@ -302,7 +302,7 @@ func TestBatch_QueryModes(t *testing.T) {
 			b, msgs := setup(t), distinctKeys(4)
 			url := b.URL
 			if mode != "describe_exec" { // pgx does not support it behind a pooler
-				url = b.pgBouncerFor(t, mode)
+				url = b.PgBouncerFor(t, mode)
 			}
 			in := b.InboxOn(t, inboxkit.PoolThrough(t, url, "&default_query_exec_mode="+mode), "shipping", effect, inbox.Config{MaxBatch: 100})
 			msgs[0].ID, msgs[1].ID = outbox.NewID(), outbox.NewID() // a UUID is stored without a text

@@ -211,7 +211,7 @@ func TestShortcut_PgBouncer(t *testing.T) {
 			t.Parallel()
 
 			b, msgs := setup(t), distinctKeys(30)
-			pool := inboxkit.PoolThrough(t, b.pgBouncerFor(t, mode), "&default_query_exec_mode="+mode)
+			pool := inboxkit.PoolThrough(t, b.PgBouncerFor(t, mode), "&default_query_exec_mode="+mode)
 			in := expectingDuplicates(b.InboxOn(t, pool, "shipping", effect, inbox.Config{}))
 			processAll(t, in, msgs[:20]...)
 

@@ -16,16 +16,6 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// pgBouncerFor starts a PgBouncer that supports the query mode. Only pgx's
-// default mode needs one that keeps prepared statements.
-func (b *testBundle) pgBouncerFor(t *testing.T, mode string) string {
-	t.Helper()
-	if mode == "cache_statement" {
-		return b.PreparingPgBouncer(t)
-	}
-	return b.PgBouncer(t)
-}
-
 // Behind PgBouncer in transaction mode each transaction may run in another
 // session. Two processes, each with many connections, get every message twice.
 func TestPgBouncer(t *testing.T) {
@@ -37,7 +27,7 @@ func TestPgBouncer(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			url, settings := b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode
+			url, settings := b.PgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode
 			first, second := inboxkit.PoolThrough(t, url, settings), inboxkit.PoolThrough(t, url, settings)
 			b.requireWholeEngine(t, first)
 
@@ -78,7 +68,7 @@ func TestPgBouncer_Inbox(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			pool := inboxkit.PoolThrough(t, b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode)
+			pool := inboxkit.PoolThrough(t, b.PgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode)
 			h := &inboxkit.Blocking{Release: make(chan struct{})}
 			in := b.InboxOn(t, pool, "shipping", h.Handle, inbox.Config{Workers: 1, Lease: 6 * time.Second, DrainTimeout: time.Minute})
 			msgs := []*handler.Message{message("evt_1"), message("evt_2"), message("evt_3")}

@@ -370,7 +370,7 @@ func TestQueued_QueryModesAndDuplicates(t *testing.T) {
 			b, msgs := setup(t), distinctKeys(4)
 			url := b.URL
 			if mode != "describe_exec" { // pgx does not support it behind a pooler
-				url = b.pgBouncerFor(t, mode)
+				url = b.PgBouncerFor(t, mode)
 			}
 			h := handler.Queued(func(ctx context.Context, batch *pgx.Batch, msg *handler.Message) error {
 				event := outbox.Event{AggregateType: "order", AggregateID: msg.ID, Type: "OrderPaid", Payload: msg.Payload}

@@ -13,6 +13,8 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -36,7 +38,30 @@ func (b *testBundle) process(t *testing.T, h handler.Func, cfg inbox.Config, ids
 func TestStep_TakesEffectOnce(t *testing.T) {
 	t.Parallel()
 
-	b := setupEngine(t)
+	setupEngine(t).requireStepOnce(t)
+}
+
+func TestStep_PgBouncer(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for _, mode := range pgtest.QueryModes() {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+
+			b := setupEngine(t)
+			pool := inboxkit.PoolThrough(t, b.PgBouncerFor(t, mode), "&default_query_exec_mode="+mode)
+			b.DB = &pgtest.DB{Schema: b.Schema, Pool: pool}
+			b.ledger = b.newLedger(t)
+
+			b.requireStepOnce(t)
+		})
+	}
+}
+
+// requireStepOnce plays the story of [TestStep_TakesEffectOnce].
+func (b *testBundle) requireStepOnce(t *testing.T) {
+	t.Helper()
 	b.provider.works, b.provider.fails = true, []error{errReset}
 	send := func(ctx context.Context, key string, value invoice) ([]byte, error) {
 		if value.Cents != 30 {

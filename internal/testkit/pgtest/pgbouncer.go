@@ -45,6 +45,23 @@ func (db *DB) SessionPgBouncer(tb testing.TB) string {
 	return db.pgBouncer(tb, "session", 0)
 }
 
+// QueryModes returns pgx's query modes, as values of default_query_exec_mode.
+func QueryModes() []string {
+	return []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"}
+}
+
+// PgBouncerFor starts a PgBouncer that supports one of the [QueryModes].
+func (db *DB) PgBouncerFor(tb testing.TB, mode string) string {
+	tb.Helper()
+	switch mode {
+	case "cache_statement":
+		return db.PreparingPgBouncer(tb)
+	case "describe_exec": // its two round trips need the same session, also outside of a transaction
+		return db.SessionPgBouncer(tb)
+	}
+	return db.PgBouncer(tb)
+}
+
 func (db *DB) pgBouncer(tb testing.TB, mode string, maxPrepared int) string {
 	tb.Helper()
 	bin := findPgBouncer(tb)
