@@ -84,9 +84,12 @@ func (sc *scenario) checkOutcome(t *rapid.T, want, got handler.Outcome, err erro
 // Store stores a new or known message.
 func (sc *scenario) Store(t *rapid.T) {
 	m := sc.drawAny(t, (*modelled).isFirst)
-	take := sc.way(t, sc.process.Store, sc.process.storeTx)
+	take, inModel := sc.process.Store, sc.model.accept
+	if rapid.Bool().Draw(t, "in the caller's transaction") {
+		take, inModel = sc.process.storeTx, sc.model.acceptTx
+	}
 	got, err := take(sc.process.ctx, m.message(false))
-	sc.checkOutcome(t, sc.model.accept(m), got, err, false)
+	sc.checkOutcome(t, inModel(m), got, err, false)
 }
 
 // StoreMany stores a batch that contains a duplicate.

@@ -103,6 +103,15 @@ func (p *model) accept(m *modelled) handler.Outcome {
 	return o
 }
 
+// acceptTx models StoreTx. Its row is ready even if it has a predecessor, until a worker puts it behind.
+func (p *model) acceptTx(m *modelled) handler.Outcome {
+	o := p.accept(m)
+	if o == handler.Stored {
+		m.place = ready
+	}
+	return o
+}
+
 // store puts a message into the inbox.
 func (p *model) store(m *modelled, crash inbox.EventKind) (o handler.Outcome, died bool) {
 	return handler.Stored, commits(crash, func() {
