@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -188,11 +187,7 @@ func (g *clients) killAtPoint(ctx context.Context) error {
 			if g.killsDone > before && !g.processes.dying() && g.stopped == nil {
 				return true, nil
 			}
-			settled, err := g.settled(ctx)
-			if settled && g.stopped != nil { // the other clients have finished
-				g.wake()
-			}
-			return settled, err
+			return g.settled(ctx)
 		})
 		if err != nil || g.killsDone > before {
 			return err
@@ -239,11 +234,11 @@ func unwantedMessage(n int) *handler.Message {
 // numberOf is the business number of a message's invoice.
 func numberOf(n int) string { return fmt.Sprintf("I-%06d", n) }
 
-// settled reports whether all work is finished. It ignores a stopped client,
-// because other clients take over its messages.
+// settled reports whether all work is finished. The other clients take over the messages
+// of a stopped one, and settled wakes it once they have finished. That can be in any
+// phase of a round, because on a busy machine its report may be read late.
 func (g *clients) settled(ctx context.Context) (bool, error) {
-	busy := slices.ContainsFunc(g.processes.children, func(p *process) bool { return p != g.stopped && len(g.active[p]) > 0 })
-	if busy || g.processes.dying() {
+	if g.isBusy() || g.processes.dying() {
 		return false, nil
 	}
 	s, err := g.store.backlog(ctx)
@@ -252,5 +247,12 @@ func (g *clients) settled(ctx context.Context) (bool, error) {
 		g.processes.progressed()
 	}
 	s.undecided = 0 // the final count checks dead letters
-	return s == backlog{}, err
+	if g.stopped == nil {
+		return s == backlog{}, err
+	}
+	s.suspected = 0 // only the stopped client can remove its crash mark
+	if err == nil && s == (backlog{}) {
+		g.wake()
+	}
+	return false, err
 }

@@ -2,7 +2,9 @@ package campaign
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"time"
 
@@ -95,5 +97,12 @@ func (g *clients) tick() {
 	}
 }
 
-// remaining implements [scenario].
-func (g *clients) remaining() string { return g.backlog.String() }
+// remaining implements [scenario]. The backlog is not read while a client is busy, so it may be old.
+func (g *clients) remaining() string {
+	return fmt.Sprintf("a client is busy: %t, stopped: %t; %s", g.isBusy(), g.stopped != nil, g.backlog)
+}
+
+// isBusy reports whether a client that is not stopped has a message in progress.
+func (g *clients) isBusy() bool {
+	return slices.ContainsFunc(g.processes.children, func(p *process) bool { return p != g.stopped && len(g.active[p]) > 0 })
+}
