@@ -39,8 +39,8 @@ func TestBench(t *testing.T) {
 		t.Skip("use make bench RUN=jetstream")
 	}
 	var summary goal.Summary
-	compare(t, &summary, "jetstream.vs_handwritten", goal.AtLeast(0.8).Published(0.78), backlog{*benchMessages, 300})
-	compare(t, &summary, "jetstream.vs_handwritten_100k", goal.AtLeast(0.8), backlog{*benchMessages / 10, 100_000})
+	compare(t, &summary, "jetstream.vs_handwritten", goal.AtLeast(0.8).Published(0.82), backlog{*benchMessages, 300})
+	compare(t, &summary, "jetstream.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.59), backlog{*benchMessages / 10, 100_000})
 	fmt.Println(&summary)
 }
 

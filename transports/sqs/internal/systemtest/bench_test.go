@@ -43,11 +43,11 @@ func TestBench(t *testing.T) {
 		t.Skip("use make bench RUN=sqs")
 	}
 	var summary goal.Summary
-	requests := compare(t, &summary, "sqs.vs_handwritten", goal.AtLeast(0.8).Published(0.81), backlog{*benchMessages, 300})
+	requests := compare(t, &summary, "sqs.vs_handwritten", goal.AtLeast(0.8).Published(0.92), backlog{*benchMessages, 300})
 	fmt.Printf("BENCH sqs.requests_per_message %.3f (%s; min %.3f, max %.3f of %d rounds)\n",
 		median(requests), summary.Judge("sqs.requests_per_message", goal.AtMost(0.25).Published(0.2), median(requests)),
 		slices.Min(requests), slices.Max(requests), len(requests))
-	compare(t, &summary, "sqs.vs_handwritten_100k", goal.AtLeast(0.8), backlog{*benchMessages / 10, 100_000})
+	compare(t, &summary, "sqs.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.83), backlog{*benchMessages / 10, 100_000})
 	fmt.Println(&summary)
 }
 
