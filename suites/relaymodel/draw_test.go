@@ -46,6 +46,9 @@ func draw(seed uint64) history {
 	}
 	if seed%5 == 0 {
 		d.settings.RabbitMQ, d.settings.Ordered = true, false // Its publisher promises no order.
+
+		// A failed write shows only if further messages follow it soon. A mistyped relay would hold half of them.
+		d.settings.Mistyped = false
 	}
 	kinds := []string{"order", "invoice"}[:pick(d, 1, 2)]
 	for range pick(d, 6, 10, 16) {
