@@ -97,8 +97,8 @@ func TestOutage_DependencyUnavailable(t *testing.T) {
 		require.Less(t, settled, n)
 		if kind == onRabbitMQ { // unstarted messages are requeued for other consumers
 			testkit.Await(t, "the consumer to be cancelled", func() bool { return b.broker.(*queue).consumers(t) == 0 })
-			testkit.AwaitCount(t, "unstarted messages to be returned", n-settled, func() int { return b.broker.left(t) + r.inFlight() })
-			require.Less(t, r.inFlight(), 3*workers, "only started messages stay in flight")
+			testkit.Await(t, "only started messages to stay in flight", func() bool { return r.inFlight() < 3*workers })
+			testkit.AwaitCount(t, "the others to be back in the queue", n-settled, func() int { return b.broker.left(t) + r.inFlight() })
 		}
 		left := b.broker.left(t)
 		require.Greater(t, left, n-settled-3*workers)
