@@ -1,6 +1,8 @@
 package inboxmodel_test
 
 import (
+	"slices"
+
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -30,12 +32,22 @@ func (p *model) replayHere(m *modelled, crash inbox.EventKind) (o handler.Outcom
 		p.settledBefore(m)
 		return handler.Duplicate, false
 	case p.waits(m):
-		m.place = behind
+		p.putBehind(m)
 		return handler.Stored, false
 	default:
 		o, died = p.run(m, modelQuick, crash)
 		m.suspect = died && m.place == ready
 		return o, died
+	}
+}
+
+// putBehind returns a replay that came before its turn. The later ready rows of its key go behind too,
+// except those that a dead process has leased.
+func (p *model) putBehind(m *modelled) {
+	for _, row := range p.rows[slices.Index(p.rows, m):] {
+		if row.key == m.key && row.place == ready && !row.suspect {
+			row.place = behind
+		}
 	}
 }
 
