@@ -175,7 +175,11 @@ func TestTenant_LockedLeavesTheSpareConnections(t *testing.T) {
 			}
 		})
 	}
-	waiting := func() int { return b.count(t, "pg_locks WHERE relation = 'inbox_messages'::regclass AND NOT granted") }
+	// Once a minute, the tenant's sample of its backlog waits too, on a spare connection for activity.
+	waiting := func() int {
+		return b.count(t, `pg_locks JOIN pg_stat_activity USING (pid)
+			WHERE relation = 'inbox_messages'::regclass AND NOT granted AND query NOT LIKE '%activity_figures%'`)
+	}
 	testkit.Await(t, "waiting statements", func() bool { return waiting() >= 2 })
 
 	for range 2 { // the first renewal may have begun before the lock
