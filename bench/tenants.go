@@ -168,13 +168,14 @@ func (b *bench) idleCost(ctx context.Context, pool *pgxpool.Pool, sockets *socke
 	if err := pause(ctx, 2*b.round); err != nil {
 		return "", err
 	}
+	serverAfter := db.serverCPU(ctx) // it may wait for the pool, and that time counts too
 	took := time.Since(began).Seconds()
 	cost := fmt.Sprintf("idle: %.1f round trips a second for each tenant, %.0f%% of a core in the process",
 		float64(sockets.writes.Load()-sent)/took/float64(b.tenants), 100*(processCPU()-own)/took)
-	if server == 0 {
+	if server == 0 || serverAfter == 0 {
 		return cost + ", database CPU unknown", nil
 	}
-	return fmt.Sprintf("%s and %.0f%% in the database", cost, 100*(db.serverCPU(ctx)-server)/took), nil
+	return fmt.Sprintf("%s and %.0f%% in the database", cost, 100*(serverAfter-server)/took), nil
 }
 
 // pause waits for d, and returns an error if ctx ends first.
