@@ -33,9 +33,9 @@ func adapterSides() (sides []side) {
 		semel, handwritten startFunc
 		small, large       float64 // the published figures
 	}{
-		{"gorm", "gorm.io/gorm", startGormtx, startPlainGORM, 0.84, 0.79},
-		{"sqlx", "github.com/jmoiron/sqlx", startSqlxtx, startPlainSqlx, 0.72, 0.77},
-		{"router", "github.com/ThreeDotsLabs/watermill", startSemelmill, startPlainRouter, 0.83, 0.85},
+		{"gorm", "gorm.io/gorm", startGormtx, startPlainGORM, 0.71, 0.82},
+		{"sqlx", "github.com/jmoiron/sqlx", startSqlxtx, startPlainSqlx, 0.66, 0.83},
+		{"router", "github.com/ThreeDotsLabs/watermill", startSemelmill, startPlainRouter, 0.76, 0.83},
 	} {
 		pair := func(suffix string, size int, published float64) []side {
 			ours := side{modules: []string{adapter.module}, timed: "claim the id, decode the payload, update, commit", poll: 1, payload: size}

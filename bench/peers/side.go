@@ -53,7 +53,7 @@ func allSides() []side {
 		semelStored(1, 1), dbosSide(),
 		semelStored(maxBatch, 1), riverSide(),
 		semelStored(maxBatch, maxBatch), watermillSide(),
-		handlingOnly(semelStored(maxBatch, maxBatch), goal.None()), handlingOnly(watermillSide(), goal.AtLeast(1.7).Published(12_800.0/19_400)),
+		handlingOnly(semelStored(maxBatch, maxBatch), goal.None()), handlingOnly(watermillSide(), goal.AtLeast(1.7).Published(6_100.0/12_400)),
 		semelBatch(), semelBatchFunc(), semelQueued(), handwrittenPipeline(),
 	}, adapterSides()...)
 }

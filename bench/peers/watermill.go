@@ -35,7 +35,7 @@ func watermillSide() side {
 		poll:    100,
 		backlog: 8000, // several batches per topic
 		match:   semelStored(maxBatch, maxBatch).name,
-		goal:    goal.AtLeast(0.55).Published(10_000.0 / 16_200),
+		goal:    goal.AtLeast(0.55).Published(4_600.0 / 9_300),
 		start:   startWatermill,
 	}
 }
