@@ -186,7 +186,7 @@ func benchmarks() []benchmark {
 		{"webhook.store.vs_insert", goal.AtLeast(0.8).Published(0.76), (*bench).webhookStore},
 		{"webhook.latency_over_bare_ms", goal.AtMost(5).Published(1.9).Noisy(), (*bench).webhookLatency},
 		{"tenants.ready_s", goal.AtMost(30).Published(22), (*bench).manyTenants},
-		{"tenants.one_locked", goal.AtLeast(0.8).Published(0.96), (*bench).lockedTenant},
+		{"tenants.one_locked", goal.AtLeast(0.8).Published(0.76), (*bench).lockedTenant},
 		{"size.event_300", goal.None(), eventSize(smallPayload)},
 		{"size.event_2k", goal.None(), eventSize(largePayload)},
 		{"size.stored_300", goal.None(), storedSize(smallPayload)},
