@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -112,7 +111,7 @@ func (b *cutBundle) armCut(p cutPoint) *recording {
 	r.Ambush = b.proxy.Ambush(p.side, p.at, p.moment, func(frame []byte) bool {
 		kind := frame[0]
 		switch {
-		case kind == 0 && slices.Equal(frame[4:8], cancelRequest):
+		case faultproxy.IsCancelRequest(frame):
 			return false // the driver sends it asynchronously after a cut
 		case kind == 'X' && p.side == faultproxy.FromClient:
 			return false // Terminate is also asynchronous
@@ -125,10 +124,6 @@ func (b *cutBundle) armCut(p cutPoint) *recording {
 	})
 	return r
 }
-
-// cancelRequest is the code that a CancelRequest has in place of the protocol
-// version.
-var cancelRequest = []byte{0x04, 0xd2, 0x16, 0x2e}
 
 // rowCounts summarizes the rows of a message in the database.
 type rowCounts struct{ effects, letters, copies, attempts, events int }

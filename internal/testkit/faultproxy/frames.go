@@ -12,6 +12,10 @@ func (l *link) forwardFrames(side Side, from, to *net.TCPConn) {
 			return
 		}
 		waiting = append(waiting, buf[:n]...)
+		if l.proxy.couldUndoLast(waiting) {
+			l.cut()
+			return
+		}
 		passing, a := l.inspect(side, waiting)
 		if a != nil {
 			l.trigger(a, waiting[:passing])
@@ -61,9 +65,5 @@ func (l *link) trigger(a *Ambush, last []byte) {
 		l.cut()
 		return
 	}
-	_ = l.client.Close() // close first, so that no reply can arrive
-	_, _ = l.server.Write(last)
-	// A full close could discard bytes that the server has not read. The other
-	// direction stays open, so that the server can shut down cleanly.
-	_ = l.server.CloseWrite()
+	l.sendLast(last)
 }

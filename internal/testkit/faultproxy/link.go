@@ -15,6 +15,8 @@ type link struct {
 	client *net.TCPConn
 	done   chan struct{}
 
+	draining atomic.Bool // set by sendLast
+
 	// mu guards the fields below.
 	mu     sync.Mutex
 	ended  bool
@@ -97,18 +99,17 @@ func (l *link) forwardToServer(server *net.TCPConn) {
 		if n > 0 && !l.wait() {
 			return
 		}
-		r := seen.hit(&l.proxy.rule, buf[:n])
-		if r != nil {
-			_ = l.client.Close() // close first, so that no reply can arrive
+		if l.proxy.couldUndoLast(buf[:n]) {
+			l.cut()
+			return
+		}
+		if r := seen.hit(&l.proxy.rule, buf[:n]); r != nil {
+			l.sendLast(buf[:n])
+			close(r.done)
+			return
 		}
 		if _, errWrite := server.Write(buf[:n]); errWrite != nil {
 			l.cut()
-		}
-		if r != nil {
-			// A full close could discard bytes that the server has not read.
-			_ = server.CloseWrite()
-			close(r.done)
-			return
 		}
 		if err != nil {
 			l.propagateEnd(err, server)
