@@ -54,7 +54,8 @@ func NewFramed(tb testing.TB, upstream string, framing Framing) *Proxy {
 // Each call replaces the previous ambush, and cuts at most once.
 //
 // match receives the frames of all connections, one at a time, before they are
-// forwarded. It must not retain them.
+// forwarded. It must not retain them. After a cut at a client's frame, the proxy
+// drops cancel requests as [Proxy.CutReply] does, and match does not receive them.
 func (p *Proxy) Ambush(side Side, at int, moment Moment, match func(frame []byte) bool) *Ambush {
 	a := &Ambush{side: side, at: at, moment: moment, match: match, triggered: make(chan struct{})}
 	p.ambush.Store(a)

@@ -14,9 +14,10 @@ func (l *link) sendLast(last []byte) {
 	_ = l.server.CloseWrite() // a full close could discard bytes that the server has not read
 }
 
-// couldUndoLast reports whether sent is a PostgreSQL cancel request that could
-// stop the last bytes of another link. pgx sends one on a new connection after
-// each cut, so a test of a lost reply would get a rollback from a slow server.
+// couldUndoLast reports whether sent is a PostgreSQL cancel request that arrives
+// while the server may still run the last statements of a cut link. pgx sends one
+// after each cut. The proxy drops it, because a slow server would otherwise roll
+// back the transaction whose reply the test wants to lose.
 func (p *Proxy) couldUndoLast(sent []byte) bool {
 	return IsCancelRequest(sent) && slices.ContainsFunc(p.current(), func(l *link) bool { return l.draining.Load() })
 }

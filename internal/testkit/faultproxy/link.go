@@ -15,7 +15,8 @@ type link struct {
 	client *net.TCPConn
 	done   chan struct{}
 
-	draining atomic.Bool // set by sendLast
+	// draining is set once the client is disconnected, while the server may still act on its last bytes.
+	draining atomic.Bool
 
 	// mu guards the fields below.
 	mu     sync.Mutex

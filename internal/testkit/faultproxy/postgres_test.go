@@ -17,8 +17,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// The server commits, but the client receives no reply. pgx then sends a cancel request, which once
-// reached a slow server before the COMMIT, and rolled the transaction back.
+// The server commits, but the client receives no reply. pgx then sends a cancel request. The proxy used
+// to forward it, and a slow server then rolled back.
 func TestProxy_CommitOutlivesTheCut(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -73,7 +73,8 @@ func TestProxy_ForwardsCancelRequest(t *testing.T) {
 	})
 
 	const queryCanceled = "57014"
-	require.True(t, sqlstate.Is(<-failed, queryCanceled))
+	err := <-failed
+	require.True(t, sqlstate.Is(err, queryCanceled), err)
 }
 
 // connectThrough returns a new proxy for db, and a connection through it.

@@ -99,7 +99,8 @@ func (p *Proxy) Resume() {
 // CutReply watches for client bytes for which match is true, such as a COMMIT.
 // It forwards them, and closes the client's connection before any reply
 // arrives. It then closes the returned channel, and forwards later traffic
-// normally, except a PostgreSQL cancel request that could undo those bytes.
+// normally. But until the server has closed that connection, the proxy drops
+// all PostgreSQL cancel requests, so that they cannot abort the forwarded statements.
 //
 // match receives the latest bytes and up to 256 earlier ones, so it finds a
 // word split across packets. It never receives bytes from before the call. It
