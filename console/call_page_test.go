@@ -239,3 +239,21 @@ func TestCallPage_OldFormKeepsAnEnteredResponse(t *testing.T) {
 	current := ben.call("evt-1").says(http.StatusOK, "takes the stored response").omits("that you paste")
 	current.press("Resolve", "found", "not-done").says(http.StatusOK, "was not carried out")
 }
+
+// The provider has carried out a call, but its response was not kept. Ann enters it, and discards the message.
+// The page then offered "did not carry it out", after which a reopening charged again.
+func TestCallPage_EnteredResponseKeepsTheProvidersWord(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.FailAfterCall(t, 1)
+	b.Exec(t, `UPDATE calls SET result = NULL, error = 'too large'`)
+	ann := b.visit(t, "ann")
+	ann.get("calls").follow("evt-1").press("Add the response", "result", "R-1")
+	ann.get("message?letter=1").press("Discard")
+
+	listed := ann.call("evt-1").says(http.StatusOK, "was carried out", "Confirm").omits("did not carry it out")
+	listed.press("Resolve").says(http.StatusOK, "evt-1 is done")
+
+	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE result = 'R-1'`))
+}

@@ -1,4 +1,4 @@
--- Semel's schema at version 34, for reading: its tables, views and functions, each in order of name.
+-- Semel's schema at version 35, for reading: its tables, views and functions, each in order of name.
 --
 -- Do not run this file. Only the migrations create a working schema: see docs/operating/migrations.md.
 -- It omits the rows that they insert, the privileges, and the compression, which depends on the server.
@@ -205,6 +205,9 @@ CREATE TABLE semel.calls (
     -- If it equals epoch, the result is from the operator in resolved_by, and not from the provider. Each
     -- new owner raises epoch, also in an older program.
     entered_epoch bigint,
+    -- True if the outcome was unknown until an operator resolved the call as done. It counts only while
+    -- entered_epoch equals epoch.
+    done_by_operator boolean,
     CONSTRAINT calls_pkey PRIMARY KEY (consumer_id, message_id, step),
     CONSTRAINT calls_epoch_check CHECK (epoch >= 1 AND epoch <= '4611686018427387904'::bigint),
     CONSTRAINT calls_times_check CHECK (LEAST(created_at, lease_until, deadline, sent_first_at) >= '1000-01-01 00:00:00+00'::timestamp with time zone AND updated_at >= '2000-01-01 00:00:00+00'::timestamp with time zone AND GREATEST(created_at, updated_at, lease_until, deadline, sent_first_at) <= '9999-01-01 00:00:00+00'::timestamp with time zone)

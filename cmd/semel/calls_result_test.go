@@ -89,3 +89,68 @@ func TestCallsResolve_KeepsTheProvidersResult(t *testing.T) {
 	require.Equal(t, 1, resolveWith(t, s, "declined", "-yes").code)
 	require.Equal(t, "captured", valueOf(t, s.db, storedResult))
 }
+
+// A discard lists a done call again. If only an operator has said that it was done, that can be corrected.
+// Entering a response once allowed the same for a call that the provider had confirmed, so a reopening
+// charged again.
+func TestCallsResolve_NotDoneAfterADiscard(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	const (
+		notKept = `UPDATE calls SET state = 2, error = 'too large'`
+		empty   = `UPDATE calls SET state = 2, error = NULL, result = ''`
+		confirm = "" // -done without a result
+		discard = "discard"
+		reopen  = "reopen"
+	)
+	tests := []struct {
+		name     string
+		provider string   // stores the provider's confirmation
+		steps    []string // the operator's results and other actions, before the last discard
+	}{
+		{name: "Operator", steps: []string{"captured"}},
+		{name: "OperatorReplaces", steps: []string{"capt", "captured"}},
+		{name: "OperatorAddsLater", steps: []string{confirm, "captured"}},
+		{name: "OperatorConfirmsAgain", steps: []string{"captured", discard, confirm, reopen}},
+		{name: "NotKept", provider: notKept, steps: []string{"captured"}},
+		{name: "NotKeptAndLeftOut", provider: notKept, steps: []string{confirm}},
+		{name: "NotKeptAndReplaced", provider: notKept, steps: []string{"capt", "captured"}},
+		{name: "NotKeptAndDiscarded", provider: notKept, steps: []string{discard, "captured", reopen}},
+		{name: "Empty", provider: empty, steps: []string{"captured"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newShop(t)
+			stageUnknownCall(t, s)
+			if tt.provider != "" {
+				s.exec(t, tt.provider)
+			}
+			for _, step := range append(tt.steps, discard) {
+				switch step {
+				case discard:
+					mustRun(t, s.db, "dlq", "discard", "1", "-yes")
+				case reopen:
+					mustRun(t, s.db, "dlq", "replay", "-reopen", "1", "-yes")
+				case confirm:
+					mustRun(t, s.db, "calls", "resolve", "-consumer", "shipping", "a1", "-done", "-yes")
+				default:
+					require.Zero(t, resolveWith(t, s, step, "-yes").code, step)
+				}
+			}
+
+			r := s.semel(t, "calls", "resolve", "-consumer", "shipping", "a1", "-not-done", "-yes")
+
+			if tt.provider == "" {
+				require.Contains(t, r.stdout, "1 of 1 marked as not done")
+				return
+			}
+			require.Equal(t, 1, r.code)
+			require.Contains(t, r.stdout, "it is known to be done")
+			mustRun(t, s.db, "dlq", "replay", "-reopen", "1", "-yes")
+			require.Equal(t, "done", valueOf(t, s.db, `SELECT call_state_name(state) FROM calls`))
+		})
+	}
+}

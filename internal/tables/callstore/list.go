@@ -76,6 +76,10 @@ type Record struct {
 	// Entered reports that the call is or was [Done] with an operator's result, which may be none.
 	Entered bool
 
+	// DoneByOperator reports that the call is or was [Done] only because an operator has said so. It is false
+	// if the provider has confirmed the call, even if an operator has entered the result.
+	DoneByOperator bool
+
 	// Unused reports that the call was done, and is [Unknown] only because its message ended without its effect.
 	Unused bool
 
@@ -201,7 +205,7 @@ func decodeRecord(row pgx.CollectableRow) (r Record, err error) {
 		&r.State, &r.Generation, &r.Attempts, &r.Key, pgscan.Time(&created), pgscan.Time(&updated),
 		pgscan.Time(&sentFirst), pgscan.Time(&deadline), pgscan.Time(&lease), &r.UnderWay, &text, &by, &letter, &letterState,
 		pgscan.Bytes(&r.Result), &codec, pgscan.Time(&bodyAt), pgscan.Bytes(&r.ErrorBody.Bytes), &bodyCodec,
-		&r.Epoch, &r.Entered, &r.Unused)
+		&r.Epoch, &r.Entered, &r.DoneByOperator, &r.Unused)
 	r.CreatedAt, r.UpdatedAt = created.Time, updated.Time
 	r.SentFirst, r.Deadline, r.LeaseUntil = sentFirst.Time, deadline.Time, lease.Time
 	r.Error, r.ResolvedBy, r.LetterID, r.LetterState = text.String, by.String, letter.Int64, letterState.String

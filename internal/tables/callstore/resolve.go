@@ -79,8 +79,8 @@ func (r Resolution) check() error {
 //
 // With [WasDone], Resolve can also supply the result of a [Done] call that has none, because the
 // ledger has not kept it or an operator left it out. It replaces a result only if
-// [Record.IsReplaceable]. No decision erases the provider's own result, so an unused call of that kind
-// accepts only [WasDone]: see [Record.Unused].
+// [Record.IsReplaceable]. No decision contradicts the provider, so a call that is [Record.Unused] accepts
+// only [WasDone]. It also accepts [NotDone] if it is [Record.DoneByOperator].
 //
 // Resolve does not resume the message: replay its dead letter afterwards. An
 // error does not undo earlier changes.

@@ -13,6 +13,10 @@ SET state = $4::smallint,
     entered_epoch = CASE WHEN $4::smallint = 2 AND (
         $5::bytea IS NOT NULL OR c.entered_epoch = c.epoch OR starts_with(c.error, /* states/unused_error.sql */) IS NOT TRUE
     ) THEN c.epoch + 1 END,
+    done_by_operator = $4::smallint = 2 AND CASE
+        WHEN c.state = 2 OR starts_with(c.error, /* states/unused_error.sql */) THEN /* states/done_by_operator.sql */
+        ELSE true -- the outcome was unknown
+    END,
     error = CASE -- on a done call, an error means that the result was not kept
         WHEN NOT starts_with(c.error, /* states/unused_error.sql */) THEN CASE WHEN $4::smallint <> 2 THEN c.error END
         WHEN $4::smallint = 2 AND $5::bytea IS NULL THEN nullif(replace(c.error, /* states/unused_error.sql */, ''), '')
@@ -37,7 +41,7 @@ WHERE c.consumer_id = $1
       AND (
           starts_with(c.error, /* states/unused_error.sql */) IS NOT TRUE
           OR $4::smallint = 2 AND ($5::bytea IS NULL OR coalesce(length(c.result), 0) = 0)
-          OR $4::smallint = 3 AND c.entered_epoch = c.epoch
+          OR $4::smallint = 3 AND /* states/done_by_operator.sql */
       )
       OR c.state = 2
       AND (c.error IS NOT NULL OR coalesce(length(c.result), 0) = 0 AND length($5::bytea) > 0)
