@@ -205,8 +205,8 @@ CREATE TABLE semel.calls (
     -- If it equals epoch, the result is from the operator in resolved_by, and not from the provider. Each
     -- new owner raises epoch, also in an older program.
     entered_epoch bigint,
-    -- True if the outcome was unknown until an operator resolved the call as done. It counts only while
-    -- entered_epoch equals epoch.
+    -- True if an operator has resolved the call as done, and the provider has not confirmed it. It counts
+    -- only while entered_epoch equals epoch.
     done_by_operator boolean,
     CONSTRAINT calls_pkey PRIMARY KEY (consumer_id, message_id, step),
     CONSTRAINT calls_epoch_check CHECK (epoch >= 1 AND epoch <= '4611686018427387904'::bigint),

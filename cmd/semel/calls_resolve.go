@@ -277,6 +277,8 @@ func whyNotResolved(r *callstore.Record) string {
 	switch {
 	case r.UnderWay && !end.IsZero():
 		return "resolve it after " + output.Time(end)
+	case r.Unused && r.DoneByOperator:
+		return "an operator has resolved it as done: confirm that with -done alone, or correct it with -not-done"
 	case r.Unused:
 		return "it is known to be done, and keeps its result: confirm that with -done alone"
 	case r.State == callstore.Done && r.Error != "":

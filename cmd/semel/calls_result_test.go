@@ -141,9 +141,11 @@ func TestCallsResolve_NotDoneAfterADiscard(t *testing.T) {
 				}
 			}
 
+			retried := s.semel(t, "calls", "resolve", "-consumer", "shipping", "a1", "-retry", "-yes")
 			r := s.semel(t, "calls", "resolve", "-consumer", "shipping", "a1", "-not-done", "-yes")
 
 			if tt.provider == "" {
+				require.Contains(t, retried.stdout, "or correct it with -not-done")
 				require.Contains(t, r.stdout, "1 of 1 marked as not done")
 				return
 			}

@@ -224,6 +224,30 @@ func TestLease_OperatorWins(t *testing.T) {
 	}
 }
 
+// An operator resolves a call as done, and the provider's answer arrives afterwards. Only a success confirms
+// the call, so that no later decision can say that it was not done.
+func TestLease_LateSuccessConfirmsTheOperator(t *testing.T) {
+	t.Parallel()
+
+	for name, answer := range map[string]error{"Success": nil, "Refusal": handler.Permanent(errReset)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, func(cfg *calls.Config) { cfg.Logger = slog.New(slog.DiscardHandler) })
+			thaw := b.frozen(t, calls.Options{KeyTTL: hour}, []byte("late"), answer)
+			b.age(t, callTime)
+			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("manual")}), 1)
+
+			thaw()
+
+			call, err := b.store().Load(t.Context(), b.Pool, b.ref())
+			require.NoError(t, err)
+			require.Equal(t, answer != nil, call.DoneByOperator)
+			require.True(t, call.Entered, "the result can still be replaced")
+		})
+	}
+}
+
 // A process that stalled between the intent and the call sends nothing, because
 // another worker may have taken over.
 func TestLease_StalledBeforeCall(t *testing.T) {

@@ -122,6 +122,9 @@ func (l *Ledger) encodeOrDrop(ctx context.Context, t *try, last bool) (stored, e
 // has changed the row meanwhile. If the row says Done, its result applies, so all tries return the same
 // one.
 func (l *Ledger) doneLate(ctx context.Context, t *try) ([]byte, error) {
+	if err := l.confirm(ctx, t); err != nil {
+		return nil, err
+	}
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
 	s, state, err := l.load(bounded, l.pool, t)

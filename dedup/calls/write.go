@@ -186,6 +186,17 @@ func (l *Ledger) finish(ctx context.Context, t *try, s stored) (written bool, er
 	return true, nil
 }
 
+// confirm records a success whose result [Ledger.finish] could not write, if an operator has resolved
+// the call as done.
+func (l *Ledger) confirm(ctx context.Context, t *try) error {
+	bounded, cancel := l.bounded(ctx)
+	defer cancel()
+	if _, err := l.pool.Exec(bounded, l.sql("confirm"), t.consumerID, t.call.MessageID, t.call.Step); err != nil {
+		return sqlstate.MarkOutage(fmt.Errorf("confirm %s: %w", t.call.name(), err))
+	}
+	return nil
+}
+
 func interval(d time.Duration) pgtype.Interval {
 	return pgtype.Interval{Microseconds: d.Microseconds(), Valid: true}
 }

@@ -1,9 +1,9 @@
 -- semel: oldest-binary 1
 --
--- A call records whether it is done only because an operator has said so. An operator can correct such a
--- statement, but not the provider's. No table is rewritten. Calls that are done already count as the provider's.
+-- A call records whether its outcome "done" is from an operator, because only such an outcome may be corrected.
+-- No table is rewritten. Existing done calls count as confirmed by the provider.
 
 ALTER TABLE semel.calls
     ADD COLUMN done_by_operator boolean;
 
-COMMENT ON COLUMN semel.calls.done_by_operator IS 'True if the outcome was unknown until an operator resolved the call as done. It counts only while entered_epoch equals epoch.';
+COMMENT ON COLUMN semel.calls.done_by_operator IS 'True if an operator has resolved the call as done, and the provider has not confirmed it. It counts only while entered_epoch equals epoch.';
