@@ -60,8 +60,10 @@ func TestOrder_PerKey(t *testing.T) {
 					}
 				}
 			}
-			rest := sent[len(sent)/2:]
-			send(t, b.broker, sent[:len(sent)/2]...)
+			// The first consumer may handle all that it is sent, so the last quarter waits until it has stopped.
+			quarter := len(sent) / 4
+			early, rest, last := sent[:2*quarter], sent[2*quarter:3*quarter], sent[3*quarter:]
+			send(t, b.broker, early...)
 			var calls atomic.Int64
 			failing := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				if err := childHandler()(ctx, tx, msg); err != nil {
@@ -98,6 +100,7 @@ func TestOrder_PerKey(t *testing.T) {
 			if !tt.overlap {
 				second = start()
 			}
+			send(t, b.broker, last...)
 			b.awaitEffects(t, len(good))
 			second.finish(t)
 			b.consumeRest(t)
