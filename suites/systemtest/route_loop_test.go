@@ -51,7 +51,9 @@ func TestRoute_LetterReturns(t *testing.T) {
 		require.NoError(t, err)
 		t.Cleanup(publisher.CloseIdleConnections)
 		b.relay(t, publisher)
-		require.NoError(t, publisher.Publish(t.Context(), []*handler.Message{poisoned()})[0])
+		testkit.Await(t, "an accepted webhook", func() bool { // past its deadline, the endpoint asks for a retry
+			return publisher.Publish(t.Context(), []*handler.Message{poisoned()})[0] == nil
+		})
 		b.requireRoutedOnce(t)
 	})
 }

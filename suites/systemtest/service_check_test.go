@@ -102,6 +102,7 @@ func TestServiceCheck_Readiness(t *testing.T) {
 	}
 	t.Run("Refused", func(t *testing.T) {
 		t.Parallel()
+		services.Long(t) // the refusal must arrive within those 5 s
 
 		g := setupGroup(t)
 		g.send(t, time.Now().Add(-2*time.Hour))
