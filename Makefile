@@ -14,9 +14,6 @@ MAKEFLAGS += --no-print-directory
 PACKAGES ?= 2
 PARALLEL ?= 8
 
-# For make test-suites: 2 tests examples and bench beside the suites, and 1 after them.
-SUITE_JOBS ?= 2
-
 # The time limit of one package, and the same in make test-long.
 TIMEOUT     ?= 20m
 TIMEOUT_ALL ?= 1h
@@ -143,9 +140,9 @@ test-full: test-setup ## add slow tests, -race and real brokers (PKG= RUN=)
 
 .PHONY: test-suites
 test-suites: test-setup ## test suites, internal/testkit, examples and bench
-	@$(MAKE) -j$(SUITE_JOBS) -k test-suites-race test-suites-programs
+	@$(MAKE) -j1 -k test-suites-race test-suites-programs
 
-# The system tests often wait for brokers, so examples and bench run beside them.
+# Examples and bench compile for minutes. System tests beside them would time out, so they run in turn.
 # The skipped tests belong to make test-full and test-seeds.
 .PHONY: test-suites-race test-suites-programs
 test-suites-race:
@@ -184,7 +181,7 @@ test-released: services-up ## check the last release's API, and old data
 .PHONY: test-long
 test-long: ## run the gate's tests with the long ones
 	@scripts/versions.sh fetch 15 17
-	@SEMEL_TEST_ALL=1 $(MAKE) -k TIMEOUT=$(TIMEOUT_ALL) SUITE_JOBS=1 PARALLEL=4 test-seeds test-full test-suites test-upgrades test-modules
+	@SEMEL_TEST_ALL=1 $(MAKE) -k TIMEOUT=$(TIMEOUT_ALL) PARALLEL=4 test-seeds test-full test-suites test-upgrades test-modules
 
 # The fresh seeds use all processors for minutes. System tests beside them would time out.
 .PHONY: test-seeds
