@@ -26,8 +26,8 @@ const (
 	// rows that an operator has made pending again.
 	sweepEvery = 500 * time.Millisecond
 
-	// Sweeps take at most 1/sweepShare of the reader's time, regardless of the
-	// number of rows that await vacuum.
+	// Sweeps take about 1/sweepShare of the reader's time, if many rows await vacuum. The shorter of
+	// the last two sweeps counts, because one of them may have waited for the end of an outage.
 	sweepShare = 20
 
 	// nothingSkipped is the value of detached.next from the start of a read until an event is
@@ -65,10 +65,11 @@ type detached struct {
 
 // sweep describes the last time that the shared cursor started again at seq 0.
 type sweep struct {
-	began   time.Time
-	target  int64         // target is where the cursor stood before.
-	running bool          // running is set until the cursor has reached the target.
-	took    time.Duration // took is the duration of the last complete sweep.
+	began      time.Time
+	target     int64         // target is where the cursor stood before.
+	running    bool          // running is set until the cursor has reached the target.
+	took       time.Duration // took is the duration of the sweep, once it is complete.
+	tookBefore time.Duration // tookBefore is the same for the previous sweep.
 }
 
 // Begin prepares the cursors for a poll of these leases. It reports whether the reader must return
@@ -100,11 +101,11 @@ func (p *Position) Begin(leases lease.Set) (backlog bool) {
 // sweep must be complete, and no type may be detached. Otherwise a long backlog
 // would keep the reader from reaching new events.
 func (p *Position) SweepIfDue(now time.Time) {
-	due := p.sweep.began.Add(max(sweepEvery, sweepShare*p.sweep.took))
+	due := p.sweep.began.Add(max(sweepEvery, sweepShare*min(p.sweep.took, p.sweep.tookBefore)))
 	if p.sweep.running || p.AnyDetached() || now.Before(due) {
 		return
 	}
-	p.sweep = sweep{began: now, target: p.shared, running: true}
+	p.sweep = sweep{began: now, target: p.shared, running: true, tookBefore: p.sweep.took}
 	p.shared = 0
 }
 

@@ -147,7 +147,11 @@ func TestPosition_Sweeps(t *testing.T) {
 	require.EqualValues(t, 50, startsAfter(time.Second), "the sweep is not complete")
 
 	p.Advance(shared, 100, true, now)
-	require.EqualValues(t, 100, startsAfter(10*time.Second), "a slow sweep is repeated less often")
+	require.Zero(t, startsAfter(time.Second), "one slow sweep may have waited for an outage")
+
+	now = now.Add(time.Second)
+	p.Advance(shared, 100, true, now)
+	require.EqualValues(t, 100, startsAfter(10*time.Second), "slow sweeps are repeated less often")
 	require.Zero(t, startsAfter(10*time.Second))
 
 	p.Advance(shared, 100, false, now)

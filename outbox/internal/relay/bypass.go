@@ -25,7 +25,8 @@ const (
 	bypassAfter = 500 * time.Millisecond
 
 	// A bypass is expensive, because it scans the whole backlog. So the reader pauses for
-	// bypassPauseFactor times the duration of that scan before it begins the next bypass.
+	// bypassPauseFactor times the duration of that scan before it begins the next bypass. The shorter
+	// of the last two scans counts, because one of them may have waited for the end of an outage.
 	bypassPauseFactor = 5
 
 	// bypassPoll is the delay between the reader's checks during a bypass.
@@ -37,8 +38,9 @@ type bypass struct {
 	// from has the lowest seq that the reader has removed or ignored, for each bypassed aggregate.
 	from map[blocked.Aggregate]int64
 
-	began time.Time
-	took  time.Duration // took is the duration of the scan, once that has ended.
+	began      time.Time
+	took       time.Duration // took is the duration of the scan, once that has ended.
+	tookBefore time.Duration // tookBefore is the same for the previous bypass.
 
 	notBefore time.Time // notBefore is the earliest start of the next bypass.
 }
@@ -88,7 +90,8 @@ func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	}
 	if b.took > 0 && b.needsRefill(stream) {
 		s.position.Revisit(stream.kind, slices.Min(slices.Collect(maps.Values(b.from))))
-		*b = bypass{notBefore: now.Add(max(bypassAfter, bypassPauseFactor*b.took))}
+		pause := max(bypassAfter, bypassPauseFactor*min(b.took, b.tookBefore))
+		*b = bypass{notBefore: now.Add(pause), tookBefore: b.took}
 	}
 }
 
