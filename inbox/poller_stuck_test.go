@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -73,7 +74,8 @@ func TestOrdering_RollingDeploy(t *testing.T) {
 				stopBestEffort()
 			}
 
-			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
+			// On a busy machine, the search for each stuck row may pause for half a minute.
+			testkit.AwaitCount(t, "an empty inbox", 0, func() int { return b.InboxRows(t) })
 			require.Equal(t, tt.want, s.seen(t))
 			require.Empty(t, log.Lines("unblocked messages"), "a deploy is no fault")
 		})
@@ -101,6 +103,36 @@ func TestWork_FindsStuckKeysAmongMany(t *testing.T) {
 
 	testkit.AwaitWithin(t, "the removal of the stuck messages", deadline, func() bool { return b.InboxRows(t) == 3000 })
 	require.ElementsMatch(t, []string{"first", "last"}, s.seen(t))
+}
+
+// The poller paused for 50 times the duration of a search. So one search that had waited for the server
+// left stuck keys waiting for minutes.
+func TestWork_FindsStuckKeysAfterASlowSearch(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setup(t)
+	var searches atomic.Int32
+	config, err := pgxpool.ParseConfig(b.URL)
+	require.NoError(t, err)
+	config.MaxConns = 6
+	config.ConnConfig.Tracer = pgtest.Tracer{AfterBatchQuery: func(s pgtest.Statement) {
+		if strings.Contains(s.SQL, "WITH RECURSIVE waiting") && searches.Add(1) == 1 {
+			time.Sleep(2 * time.Second)
+		}
+	}}
+	in := b.InboxOn(t, openPool(t, config), "shipping", effect, inbox.Config{Ordering: inbox.Strict})
+	works(t, in)
+	testkit.Await(t, "the first search", func() bool { return searches.Load() > 0 })
+
+	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
+		_, err := in.StoreTx(t.Context(), tx, keyed("stuck", "k"))
+		require.NoError(t, err)
+		_, err = tx.Exec(t.Context(), `UPDATE inbox_messages SET ready_at = NULL`)
+		return err
+	}))
+
+	testkit.Await(t, "the stuck message", func() bool { return in.Stats().Processed == 1 })
 }
 
 // A process with BestEffort starts after one with Strict. A message that it stores must not

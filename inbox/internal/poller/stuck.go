@@ -26,6 +26,9 @@ const (
 	// duration.
 	searchDelayFactor = 50
 
+	// maxSearchDelay caps that delay, because a step may have been slow only while it waited for the server.
+	maxSearchDelay = 30 * time.Second
+
 	// sweepEvery is the time between two sweeps.
 	sweepEvery = 10 * time.Minute
 
@@ -61,7 +64,7 @@ func (s *stuckRows) repair(ctx context.Context) bool {
 	}
 	n, _ := q.Rows.ReadyStuck(ctx, q.DB, &s.search)
 	if n == 0 {
-		delay := searchDelayFactor * time.Since(began)
+		delay := min(searchDelayFactor*time.Since(began), maxSearchDelay)
 		if s.search.AtStart() {
 			delay = max(delay, searchEvery)
 		}
