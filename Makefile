@@ -142,7 +142,7 @@ test-full: test-setup ## add slow tests, -race and real brokers (PKG= RUN=)
 test-suites: test-setup ## test suites, internal/testkit, examples and bench
 	@$(MAKE) -j1 -k test-suites-race test-suites-programs
 
-# Examples and bench compile for minutes. System tests beside them would time out, so they run in turn.
+# Examples and bench compile for minutes. System tests beside them would time out, so the suites run first.
 # The skipped tests belong to make test-full and test-seeds.
 .PHONY: test-suites-race test-suites-programs
 test-suites-race:

@@ -27,6 +27,7 @@ const (
 	searchDelayFactor = 50
 
 	// maxSearchDelay caps that delay, because a step may have been slow only while it waited for the server.
+	// If every step times out after 10 s, the search then takes a quarter of the poller's time.
 	maxSearchDelay = 30 * time.Second
 
 	// sweepEvery is the time between two sweeps.

@@ -26,7 +26,7 @@ const (
 	// rows that an operator has made pending again.
 	sweepEvery = 500 * time.Millisecond
 
-	// Sweeps take about 1/sweepShare of the reader's time, if many rows await vacuum. The shorter of
+	// If many rows await vacuum, sweeps take about 1/sweepShare of the reader's time. The shorter of
 	// the last two sweeps counts, because one of them may have waited for the end of an outage.
 	sweepShare = 20
 

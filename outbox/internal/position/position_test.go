@@ -155,6 +155,9 @@ func TestPosition_Sweeps(t *testing.T) {
 	require.Zero(t, startsAfter(10*time.Second))
 
 	p.Advance(shared, 100, false, now)
+	require.Zero(t, startsAfter(time.Second), "a quick sweep ends the long pauses")
+
+	p.Advance(shared, 100, false, now)
 	p.Skip("order", 90)
 	require.EqualValues(t, 100, startsAfter(time.Hour), "a type is detached")
 }
