@@ -9,10 +9,10 @@ SHELL := bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-# Two packages and the services keep two cores busy. More packages would only
-# delay each other. Under -race, a package takes up to 700 MB.
+# Two packages with four tests each, and the services, keep two cores busy. More would only
+# delay each other until tests time out. Under -race, a package takes up to 700 MB.
 PACKAGES ?= 2
-PARALLEL ?= 8
+PARALLEL ?= 4
 
 # The time limit of one package, and the same in make test-long.
 TIMEOUT     ?= 20m
@@ -177,11 +177,10 @@ test-released: services-up ## check the last release's API, and old data
 
 ##@ For particular changes:
 
-# Long tests start servers and processes of their own, so fewer run at once.
 .PHONY: test-long
 test-long: ## run the gate's tests with the long ones
 	@scripts/versions.sh fetch 15 17
-	@SEMEL_TEST_ALL=1 $(MAKE) -k TIMEOUT=$(TIMEOUT_ALL) PARALLEL=4 test-seeds test-full test-suites test-upgrades test-modules
+	@SEMEL_TEST_ALL=1 $(MAKE) -k TIMEOUT=$(TIMEOUT_ALL) test-seeds test-full test-suites test-upgrades test-modules
 
 # The fresh seeds use all processors for minutes. System tests beside them would time out.
 .PHONY: test-seeds
