@@ -45,19 +45,20 @@ func TestHandler_Privileges(t *testing.T) {
 	ann := visit(t, address+"/ann/")
 
 	grant(schema.Operator)
+	cause := ann.cause().url.String() // After a minute, the failing message takes its place on the overview.
 	for _, path := range pages {
 		ann.get(path).says(http.StatusOK)
 	}
 	ann.call("evt-4").says(http.StatusOK)
 	ann.get("outbox").follow("OrderPacked").says(http.StatusOK)
 	editor := ann.payload().says(http.StatusOK, "secret-1")
-	ann.cause().press("Replay all").says(http.StatusServiceUnavailable, "semel migrate grants")
+	ann.do(http.MethodGet, cause, nil).press("Replay all").says(http.StatusServiceUnavailable, "semel migrate grants")
 	ann.get("waiting").press("Run 1 now").says(http.StatusServiceUnavailable, "semel migrate grants")
 
 	grant(schema.Application)
 	ann.get("waiting").press("Run 1 now").says(http.StatusOK, "1 message was made ready")
 	editor.press("Replay 1 corrected", "payload", `"corrected"`).says(http.StatusOK)
-	ann.cause().press("Discard 2", "confirm", "2").await("2 messages discarded")
+	ann.do(http.MethodGet, cause, nil).press("Discard 2", "confirm", "2").await("2 messages discarded")
 	ann.call("evt-4").press("Resolve", "found", "retry").says(http.StatusOK)
 
 	grant(schema.Relay)

@@ -99,10 +99,10 @@ func program(ctx context.Context, url string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// semel runs the program to its end.
+// semel runs the program to its end. Some commands wait for a consumer to handle hundreds of messages.
 func semel(t *testing.T, url string, args ...string) result {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*deadline)
 	defer cancel()
 	cmd := program(ctx, url, args...)
 	cmd.Path = briefBinary
