@@ -1,9 +1,9 @@
 # "make" lists the usual targets, and docs/contributing/ci.md the others. Each stage of .ci/run is a target.
 
-# Debug information is slow to write. All targets and the programs that tests build get
-# the same flags, so they share compiled packages.
-NO_DEBUG := -gcflags=all=-dwarf=false -ldflags=-w
-export GOFLAGS := $(strip $(NO_DEBUG) $(filter-out $(NO_DEBUG),$(shell go env GOFLAGS)))
+# Debug information is slow to write, and without -trimpath each clone would compile everything again.
+# All targets and the programs that tests build get the same flags, so they share compiled packages.
+BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false -ldflags=-w
+export GOFLAGS := $(strip $(BUILD_FLAGS) $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)))
 
 SHELL := bash
 .DEFAULT_GOAL := help
