@@ -80,6 +80,9 @@ PLATFORMS ?=
 # For make vuln: the URL of a copy of the vulnerability database, such as file:///srv/vulndb. Empty means Go's own.
 VULNDB ?=
 
+# These name a contributor's own servers, which no target may touch. with_services sets them to those of the tests.
+unexport DATABASE_URL KAFKA_BROKERS AMQP_URL
+
 # Check each module against its own go.mod. go.work is only for development.
 export GOWORK := off
 
@@ -151,7 +154,7 @@ test-suites-race:
 # The examples start their own PostgreSQL and Kafka. Only RabbitMQ cannot be embedded.
 # The tests that kill processes on real brokers get all services.
 test-suites-programs:
-	@export AMQP_URL="$$($(with_services) echo "$$AMQP_URL")" && $(call test_in,examples) -p 1 -skip '^TestRealBroker_'
+	@export SEMEL_TEST_AMQP_URL="$$($(with_services) echo "$$SEMEL_TEST_AMQP_URL")" && $(call test_in,examples) -p 1 -skip '^TestRealBroker_'
 	@$(with_services) $(call test_in,examples/adopting) -run '^TestRealBroker_'
 	@$(with_services) $(call each,$(filter-out suites examples,$(call modules,private)),$(call test_in,$$folder))
 

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	amqpVariable = "AMQP_URL"
+	amqpVariable = "SEMEL_TEST_AMQP_URL"
 	// defaultPrefetch repeats the default of the RabbitMQ source.
 	defaultPrefetch = 200
 )

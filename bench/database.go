@@ -22,7 +22,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const databaseVariable = "DATABASE_URL"
+const databaseVariable = "SEMEL_TEST_DATABASE_URL"
 
 // database is the schema of one benchmark. Both sides share its pool, and so
 // the connections and the statement cache.

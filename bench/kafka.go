@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	brokersVariable = "KAFKA_BROKERS"
+	brokersVariable = "SEMEL_TEST_KAFKA_BROKERS"
 	partitions      = 4
 )
 

@@ -25,7 +25,7 @@ trap clean_up EXIT
 
 make services-up
 cp .services/env "$work/env"
-url=$(. "$work/env" && echo "$DATABASE_URL")
+url=$(. "$work/env" && echo "$SEMEL_TEST_DATABASE_URL")
 sql() { psql -Xq "$url" -c "$1"; }
 
 busy_loop() {
@@ -36,9 +36,9 @@ busy_loop() {
 # slow_disk uses a database of its own, so the server's settings stay as they
 # are. PGOPTIONS would not pass through PgBouncer.
 slow_disk() {
-	[[ $url =~ ^(postgres(ql)?://[^/?]*)[^?]*(.*)$ ]] || { echo "budget: slow-disk needs DATABASE_URL as a URL" >&2 && exit 2; }
+	[[ $url =~ ^(postgres(ql)?://[^/?]*)[^?]*(.*)$ ]] || { echo "budget: slow-disk needs SEMEL_TEST_DATABASE_URL as a URL" >&2 && exit 2; }
 	database=semel_slow_disk_$$
-	printf 'DATABASE_URL=%q\n' "${BASH_REMATCH[1]}/$database${BASH_REMATCH[3]}" >>"$work/env"
+	printf 'SEMEL_TEST_DATABASE_URL=%q\n' "${BASH_REMATCH[1]}/$database${BASH_REMATCH[3]}" >>"$work/env"
 	sql "CREATE DATABASE $database"
 	sql "ALTER DATABASE $database SET commit_delay = 2000; ALTER DATABASE $database SET commit_siblings = 0"
 }

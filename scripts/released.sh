@@ -25,7 +25,7 @@ cleanup() {
 		kill "$pid" 2>/dev/null || true
 	done
 	wait
-	[ ! -f "$tmp/drop.sql" ] || psql -Xq -d "$DATABASE_URL" -f "$tmp/drop.sql" || true
+	[ ! -f "$tmp/drop.sql" ] || psql -Xq -d "$SEMEL_TEST_DATABASE_URL" -f "$tmp/drop.sql" || true
 	rm -rf "$tmp"
 }
 trap cleanup EXIT
@@ -127,13 +127,13 @@ step() {
 # new_database sets url to an empty database. The programs use the default schema, so they cannot share one.
 new_database() {
 	local database=semel_released_${BASHPID}_$RANDOM
-	case $DATABASE_URL in
-	*://*\?*) url="$DATABASE_URL&dbname=$database" ;;
-	*://*) url="$DATABASE_URL?dbname=$database" ;;
-	*) url="$DATABASE_URL dbname=$database" ;;
+	case $SEMEL_TEST_DATABASE_URL in
+	*://*\?*) url="$SEMEL_TEST_DATABASE_URL&dbname=$database" ;;
+	*://*) url="$SEMEL_TEST_DATABASE_URL?dbname=$database" ;;
+	*) url="$SEMEL_TEST_DATABASE_URL dbname=$database" ;;
 	esac
 	echo "DROP DATABASE IF EXISTS $database WITH (FORCE);" >>"$tmp/drop.sql"
-	psql -Xq -d "$DATABASE_URL" -c "CREATE DATABASE $database" -c "ALTER DATABASE $database SET search_path = semel"
+	psql -Xq -d "$SEMEL_TEST_DATABASE_URL" -c "CREATE DATABASE $database" -c "ALTER DATABASE $database SET search_path = semel"
 }
 
 load_dump() {
@@ -308,7 +308,7 @@ record() {
 	cd "$caller"
 	cd "$tree"
 	if $has_part; then
-		[ -n "${DATABASE_URL:-}" ] || fail "set DATABASE_URL to a PostgreSQL server on which you may create a database"
+		[ -n "${SEMEL_TEST_DATABASE_URL:-}" ] || fail "set SEMEL_TEST_DATABASE_URL to a PostgreSQL server on which you may create a database"
 	else
 		require_dumped_schema "$release"
 	fi

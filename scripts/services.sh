@@ -7,8 +7,8 @@
 #   scripts/services.sh status  Print one line for each service.
 #
 # They listen on free loopback ports and keep their data in the ignored folder
-# .services. If DATABASE_URL, KAFKA_BROKERS or AMQP_URL is set, that service is
-# external: up only checks that it responds, and down ignores it.
+# .services. If SEMEL_TEST_DATABASE_URL, SEMEL_TEST_KAFKA_BROKERS or SEMEL_TEST_AMQP_URL
+# is set, that service is external: up only checks that it responds, and down ignores it.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -22,9 +22,9 @@ services=(postgres kafka rabbitmq)
 # variable prints the name of the variable with the address of service $1.
 variable() {
 	case $1 in
-	postgres) echo DATABASE_URL ;;
-	kafka) echo KAFKA_BROKERS ;;
-	rabbitmq) echo AMQP_URL ;;
+	postgres) echo SEMEL_TEST_DATABASE_URL ;;
+	kafka) echo SEMEL_TEST_KAFKA_BROKERS ;;
+	rabbitmq) echo SEMEL_TEST_AMQP_URL ;;
 	esac
 }
 
@@ -105,6 +105,7 @@ where() {
 }
 
 # write_env replaces .services/env atomically, for concurrent readers.
+# Each address also gets the name that the command and the examples read, such as DATABASE_URL.
 # SEMEL_SERVICES=required runs the slow tests too, and fails a test that lacks a service.
 # SEMEL_SERVICES_GIVEN lets a test skip if a program is missing on this machine.
 # SEMEL_TEST_SHELF lets tests leave their emptied schemas for later ones.
@@ -112,7 +113,7 @@ write_env() {
 	local name value escape_quotes="s/'/'\\\\''/g" external=
 	for name in "${services[@]}"; do
 		value=$(url "$name" | sed "$escape_quotes")
-		printf "%s='%s'\n" "$(variable "$name")" "$value"
+		printf "%s='%s'\n" "$(variable "$name")" "$value" "$(variable "$name" | sed s/^SEMEL_TEST_//)" "$value"
 		! named "$name" || external=1
 	done >"$state/env.new"
 	echo SEMEL_SERVICES=required >>"$state/env.new"

@@ -75,7 +75,7 @@ test_on() {
 		! alive postgres || postgres_stop # left over from a killed run
 		postgres_start -c fsync=off -c full_page_writes=off # the data is temporary
 	)
-	if DATABASE_URL=$(cat "$state/postgres/url") SEMEL_TEST_POSTGRES_BIN=$(postgres_bin) SEMEL_SERVICES=required SEMEL_TEST_SHELF=1 GOWORK=off \
+	if SEMEL_TEST_DATABASE_URL=$(cat "$state/postgres/url") SEMEL_TEST_POSTGRES_BIN=$(postgres_bin) SEMEL_SERVICES=required SEMEL_TEST_SHELF=1 GOWORK=off \
 		scripts/gotest.sh "${packages[*]}" -count=1 -timeout 20m -parallel 4 -skip "$skip" >"$state/test.out" 2>&1; then
 		say "$1" "passed: ${packages[*]#./} ($((SECONDS - began)) s)"
 	else

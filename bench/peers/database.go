@@ -85,11 +85,11 @@ func newDatabase(ctx context.Context, url string, over link) (*database, error) 
 
 func poolConfig(url string) (*pgxpool.Config, error) {
 	if url == "" {
-		return nil, errors.New("DATABASE_URL is not set: use make bench-peers")
+		return nil, errors.New("SEMEL_TEST_DATABASE_URL is not set: use make bench-peers")
 	}
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil { // its text may contain the password
-		return nil, errors.New("read DATABASE_URL: invalid connection string")
+		return nil, errors.New("read SEMEL_TEST_DATABASE_URL: invalid connection string")
 	}
 	return config, nil
 }
@@ -123,7 +123,7 @@ func serverSettings(ctx context.Context, url string) (string, error) {
 	}
 	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
 	if err != nil {
-		return "", fmt.Errorf("connect to DATABASE_URL: %w", err)
+		return "", fmt.Errorf("connect to SEMEL_TEST_DATABASE_URL: %w", err)
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	var settings string

@@ -40,7 +40,7 @@ func TestRun_BadInput(t *testing.T) {
 	t.Parallel()
 
 	for args, want := range map[string]string{
-		"":             "DATABASE_URL is not set",
+		"":             "SEMEL_TEST_DATABASE_URL is not set",
 		"-rounds 0":    "must be positive",
 		"-for 0s":      "must be positive",
 		"-run (":       "read -run",

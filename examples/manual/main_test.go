@@ -3,22 +3,17 @@ package manual_test
 import (
 	"context"
 	"log"
-	"os"
 	"testing"
 
-	"github.com/semel-go/semel/examples/internal/database"
-	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/examples/internal/programtest"
 )
 
-// TestMain starts an embedded PostgreSQL unless DATABASE_URL is set, as the examples do.
+// TestMain starts an embedded PostgreSQL unless SEMEL_TEST_DATABASE_URL is set.
 func TestMain(m *testing.M) {
-	server, err := database.Open(context.Background(), func(string) {})
+	server, err := programtest.OpenServer(context.Background(), func(string) {})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer server.Close()
-	if err := os.Setenv(services.PostgresVariable, server.URL); err != nil {
-		log.Panic(err)
-	}
 	m.Run()
 }

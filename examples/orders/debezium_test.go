@@ -127,7 +127,7 @@ func setupDebezium(t *testing.T) *debezium {
 	d := &debezium{db: slottest.New(t), dir: t.TempDir()}
 	out, err := exec.Command("go", "build", "-C", "../..", "-o", d.dir, "./cmd/semel").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	t.Setenv(services.PostgresVariable, d.db.URL)
+	t.Setenv("DATABASE_URL", d.db.URL)
 	d.Run, err = example.Open(t.Context(), t.Output(), example.Setup{Name: "orders", Tables: tablesSQL, Connections: 3, Topic: orderAggregate, Consumers: topicConsumers()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.Close(context.Background())) })

@@ -4,7 +4,7 @@
 # install_for installs the missing packages of the named services.
 install_for() {
 	local name packages=()
-	local otherwise="start PostgreSQL, Kafka and RabbitMQ yourself and set DATABASE_URL, KAFKA_BROKERS and AMQP_URL"
+	local otherwise="start PostgreSQL, Kafka and RabbitMQ yourself and set SEMEL_TEST_DATABASE_URL, SEMEL_TEST_KAFKA_BROKERS and SEMEL_TEST_AMQP_URL"
 	for name in "$@"; do
 		mapfile -t -O ${#packages[@]} packages < <("${name}_packages")
 	done

@@ -17,7 +17,7 @@ kafka_jars() {
 	rm -rf "$dir/jars.new"
 	maven -f "$scripts/kafka.xml" dependency:copy-dependencies \
 		-DoutputDirectory="$dir/jars.new" >"$dir/out" 2>&1 ||
-		{ tail -n 20 "$dir/out" >&2; fail "cannot fetch the jars of Kafka; to use a broker of your own set KAFKA_BROKERS"; }
+		{ tail -n 20 "$dir/out" >&2; fail "cannot fetch the jars of Kafka; to use a broker of your own set SEMEL_TEST_KAFKA_BROKERS"; }
 	mv "$dir/jars.new" "$dir/jars"
 }
 

@@ -27,7 +27,7 @@ rabbitmq_fetch() {
 	say install "RabbitMQ $rabbitmq_series from conda-forge"
 	rm -rf "$rabbitmq_prefix"
 	micromamba create -y -q -p "$rabbitmq_prefix" -c conda-forge "rabbitmq-server=$rabbitmq_series" >"$out" 2>&1 9>&- ||
-		{ tail -n 20 "$out" >&2; fail "cannot install RabbitMQ: set SEMEL_RABBITMQ=distribution, or AMQP_URL"; }
+		{ tail -n 20 "$out" >&2; fail "cannot install RabbitMQ: set SEMEL_RABBITMQ=distribution, or SEMEL_TEST_AMQP_URL"; }
 	touch "$rabbitmq_prefix/installed"
 }
 

@@ -21,7 +21,7 @@ func TestProgram_Refuses(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
-	serviceEnv := []string{"DATABASE_URL=postgres://127.0.0.1:1/", "KAFKA_BROKERS=127.0.0.1:1", "AMQP_URL=amqp://127.0.0.1:1/"}
+	serviceEnv := []string{"SEMEL_TEST_DATABASE_URL=postgres://127.0.0.1:1/", "SEMEL_TEST_KAFKA_BROKERS=127.0.0.1:1", "SEMEL_TEST_AMQP_URL=amqp://127.0.0.1:1/"}
 	tests := []struct {
 		name string
 		args []string
@@ -34,8 +34,8 @@ func TestProgram_Refuses(t *testing.T) {
 		{name: "Broker", args: []string{"-broker", "kafka,nats"}, env: serviceEnv, want: []string{`unknown name "nats"`, "rabbitmq"}},
 		{name: "Plant", args: []string{"-plant", "no-such"}, env: serviceEnv, want: []string{`plant "no-such"`, "no-claim"}},
 		{name: "NoRelays", args: []string{"-relays", "0"}, env: serviceEnv, want: []string{"-relays 0: they must be positive"}},
-		{name: "NoServices", want: []string{"DATABASE_URL is not set", "KAFKA_BROKERS is not set", "AMQP_URL is not set"}},
-		{name: "NoBroker", args: []string{"-broker", "rabbitmq"}, env: serviceEnv[:1], want: []string{"AMQP_URL is not set"}},
+		{name: "NoServices", want: []string{"SEMEL_TEST_DATABASE_URL is not set", "SEMEL_TEST_KAFKA_BROKERS is not set", "SEMEL_TEST_AMQP_URL is not set"}},
+		{name: "NoBroker", args: []string{"-broker", "rabbitmq"}, env: serviceEnv[:1], want: []string{"SEMEL_TEST_AMQP_URL is not set"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

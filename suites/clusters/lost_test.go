@@ -136,7 +136,7 @@ func (r *rig) requireOpenLoss(semel string) {
 // operate runs the command as an operator of the consumer's database.
 func (r *rig) operate(semel string, args ...string) (output string, err error) {
 	cmd := exec.CommandContext(r.t.Context(), semel, args...)
-	cmd.Env = append(os.Environ(), services.PostgresVariable+"="+r.consumerDB.directURL(operatorRole))
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+r.consumerDB.directURL(operatorRole))
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -14,7 +14,7 @@ func TestProgram_Refuses(t *testing.T) {
 	t.Parallel()
 
 	binary := build(t, "")
-	serviceEnv := []string{"DATABASE_URL=postgres://127.0.0.1:1/", "KAFKA_BROKERS=127.0.0.1:1", "AMQP_URL=amqp://127.0.0.1:1/"}
+	serviceEnv := []string{"SEMEL_TEST_DATABASE_URL=postgres://127.0.0.1:1/", "SEMEL_TEST_KAFKA_BROKERS=127.0.0.1:1", "SEMEL_TEST_AMQP_URL=amqp://127.0.0.1:1/"}
 	tests := []struct {
 		name string
 		args []string
@@ -27,7 +27,7 @@ func TestProgram_Refuses(t *testing.T) {
 		{name: "Rate", args: []string{"-rate", "0"}, env: serviceEnv, want: []string{"-rate is 0: it must be from 20 to 10000"}},
 		{name: "Plant", args: []string{"-plant", "weed"}, env: serviceEnv, want: []string{`-plant is "weed"`, `"leak-connection"`}},
 		{name: "Disturb", args: []string{"-disturb", "cut,nap"}, env: serviceEnv, want: []string{`-disturb: unknown name "nap"`, "freeze,restart"}},
-		{name: "NoServices", want: []string{"DATABASE_URL is not set", "KAFKA_BROKERS is not set", "AMQP_URL is not set"}},
+		{name: "NoServices", want: []string{"SEMEL_TEST_DATABASE_URL is not set", "SEMEL_TEST_KAFKA_BROKERS is not set", "SEMEL_TEST_AMQP_URL is not set"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

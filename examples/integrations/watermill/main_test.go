@@ -25,6 +25,7 @@ import (
 	"github.com/semel-go/semel/inbox/semelmill"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const childVariable = "SEMEL_TEST_WATERMILL_CHILD"
@@ -47,7 +48,7 @@ func TestMain(m *testing.M) {
 			return s.consume(ctx)
 		})
 	}
-	os.Exit(m.Run())
+	os.Exit(services.Run(m))
 }
 
 // settings tells a child process which database and broker to use.

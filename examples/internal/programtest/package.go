@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/examples/internal/database"
 	"github.com/semel-go/semel/internal/testkit/overlay"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Package holds the binaries and the database that an example's tests share.
@@ -26,7 +27,7 @@ type Package struct {
 // Main is the TestMain of an example. It removes the binaries and stops the database
 // after the tests.
 func (p *Package) Main(m *testing.M) {
-	status := m.Run()
+	status := services.Run(m)
 	if p.server != nil {
 		p.server.Close()
 	}

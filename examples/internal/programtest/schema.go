@@ -2,16 +2,13 @@ package programtest
 
 import (
 	"context"
-	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/examples/internal/database"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -37,10 +34,9 @@ func (p *Package) startServer(t *testing.T) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.server == nil {
-		server, err := database.Open(context.WithoutCancel(t.Context()), func(text string) { t.Log(text) })
+		server, err := OpenServer(context.WithoutCancel(t.Context()), func(text string) { t.Log(text) })
 		require.NoError(t, err)
 		p.server = server
-		require.NoError(t, os.Setenv(services.PostgresVariable, server.URL))
 	}
 }
 

@@ -87,7 +87,7 @@ func TestStart_ServerEndsWithAKilledProcess(t *testing.T) {
 	require.NoError(t, errors.Join(inErr, outErr, cmd.Start()))
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	require.NoError(t, err)
-	conn, err := pgx.Connect(t.Context(), strings.TrimPrefix(strings.TrimSpace(line), "DATABASE_URL="))
+	conn, err := pgx.Connect(t.Context(), strings.TrimPrefix(strings.TrimSpace(line), "SEMEL_TEST_DATABASE_URL="))
 	require.NoError(t, err)
 	var data string
 	require.NoError(t, conn.QueryRow(t.Context(), `SHOW data_directory`).Scan(&data))

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// DB is a schema in the database of DATABASE_URL, with Semel's tables, all
+// DB is a schema in the database of SEMEL_TEST_DATABASE_URL, with Semel's tables, all
 // empty. When its test ends, it is dropped or emptied for the next test.
 type DB struct {
 	// Schema is the schema name, for use in a Config.

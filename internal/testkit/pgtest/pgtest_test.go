@@ -148,7 +148,7 @@ func TestNew_KeyValueString(t *testing.T) { // changes the environment: not para
 	pgtest.New(t) // skips without a database
 	config, err := pgx.ParseConfig(services.Postgres(t))
 	require.NoError(t, err)
-	t.Setenv("DATABASE_URL", fmt.Sprintf("host=%s port=%d user=%s password=%s dbname=%s sslmode=disable",
+	t.Setenv("SEMEL_TEST_DATABASE_URL", fmt.Sprintf("host=%s port=%d user=%s password=%s dbname=%s sslmode=disable",
 		config.Host, config.Port, config.User, config.Password, config.Database))
 
 	db := pgtest.New(t)

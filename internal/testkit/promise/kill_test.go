@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The child reads its schema, and the point at which it waits for SIGKILL, from these variables.
@@ -35,7 +36,7 @@ func TestAKilledProcessLosesAndDoublesNothing(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			process := child.Spawn(t, haltVariable+"="+point, schemaVariable+"="+b.Schema, "DATABASE_URL="+b.URL)
+			process := child.Spawn(t, haltVariable+"="+point, schemaVariable+"="+b.Schema, services.PostgresVariable+"="+b.URL)
 			reached, err := process.ReadLine()
 			require.NoError(t, err)
 			require.Equal(t, point, reached)
@@ -59,7 +60,7 @@ func handleUntilKilled(ctx context.Context) error {
 			<-ctx.Done()
 		}
 	}
-	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	pool, err := pgxpool.New(ctx, os.Getenv(services.PostgresVariable))
 	if err != nil {
 		return err
 	}

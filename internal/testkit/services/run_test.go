@@ -22,6 +22,9 @@ func TestRun(t *testing.T) {
 	const (
 		noPostgres    = "SEMEL_PG_BIN=/absent"
 		withoutServer = "-skip Database|Killed|Example"
+
+		// The README tells users to set these variables, so a contributor may have them too.
+		contributors = "DATABASE_URL=postgres://contributor KAFKA_BROKERS=contributor AMQP_URL=amqp://contributor"
 	)
 	tests := []struct {
 		name, args, env        string
@@ -31,12 +34,13 @@ func TestRun(t *testing.T) {
 		{name: "Plain", wantPassed: "TestPure TestDatabase Example", wantOutput: "a slow test: use -run '^TestSlow$'"},
 		{name: "PatternForAll", args: "-run . -skip Database|Example", env: noPostgres, wantPassed: "TestPure"},
 		{name: "Named", args: "-run ^(TestPure|TestSlow|TestLong)$", wantPassed: "TestPure TestSlow", wantOutput: "SEMEL_TEST_ALL=1"},
-		{name: "GivenDatabase", env: "DATABASE_URL=postgres://given", wantPassed: "TestPure TestDatabase Example"},
+		{name: "GivenDatabase", env: "SEMEL_TEST_DATABASE_URL=postgres://given", wantPassed: "TestPure TestDatabase Example"},
+		{name: "ContributorsServers", env: contributors, wantPassed: "TestPure TestDatabase Example", wantOutput: "server 127.0.0.1:"},
 		{name: "FullRun", args: withoutServer, env: "SEMEL_SERVICES=required", wantPassed: "TestPure TestSlow"},
 		{name: "LongRun", args: withoutServer, env: "SEMEL_TEST_ALL=1", wantPassed: "TestPure TestSlow TestLong"},
 		{name: "ManyCores", args: "-run TestPure -parallel 64", wantPassed: "TestPure", wantOutput: "parallel 4\n"},
-		{name: "NoPostgres", env: noPostgres, wantPassed: "TestPure", wantOutput: "set DATABASE_URL", wantFailed: true},
-		{name: "CI", env: "CI=true", wantPassed: "TestPure TestSlow", wantOutput: "DATABASE_URL is not set", wantFailed: true},
+		{name: "NoPostgres", env: noPostgres, wantPassed: "TestPure", wantOutput: "set SEMEL_TEST_DATABASE_URL", wantFailed: true},
+		{name: "CI", env: "CI=true", wantPassed: "TestPure TestSlow", wantOutput: "SEMEL_TEST_DATABASE_URL is not set", wantFailed: true},
 		{name: "Killed", args: "-run TestKilled", wantOutput: "server 127.0.0.1:", wantFailed: true},
 	}
 	for _, tt := range tests {
@@ -73,7 +77,7 @@ func TestRun_Cache(t *testing.T) {
 func testShop(t *testing.T, args, env string) (string, error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", strings.Fields("test ./testdata/shop -v "+args)...)
-	unset := strings.Fields("DATABASE_URL= KAFKA_BROKERS= AMQP_URL= CI= SEMEL_SERVICES= SEMEL_TEST_ALL= GOWORK=off")
+	unset := strings.Fields("SEMEL_TEST_DATABASE_URL= SEMEL_TEST_KAFKA_BROKERS= SEMEL_TEST_AMQP_URL= CI= SEMEL_SERVICES= SEMEL_TEST_ALL= GOWORK=off")
 	cmd.Env = slices.Concat(cmd.Environ(), unset, strings.Fields(env))
 	out, err := cmd.CombinedOutput()
 	return string(out), err

@@ -19,7 +19,7 @@ var (
 )
 
 // StartPostgres returns the connection string of this process's PostgreSQL, and starts that
-// server on the first call. It also sets DATABASE_URL, which child processes inherit.
+// server on the first call. It also passes that server to [UsePostgres].
 func StartPostgres(progress io.Writer) (string, error) {
 	url, err := ownPostgres.start(progress)
 	if err != nil {
@@ -34,11 +34,11 @@ func StartPostgres(progress io.Writer) (string, error) {
 	if _, chosen := os.LookupEnv(ShelfVariable); !chosen {
 		err = errors.Join(err, os.Setenv(ShelfVariable, "1"))
 	}
-	return url, errors.Join(err, os.Setenv(PostgresVariable, url))
+	return url, errors.Join(err, UsePostgres(url))
 }
 
 // StartKafka returns the address of this process's Kafka in memory, and starts it on the first
-// call. It also sets KAFKA_BROKERS, which child processes inherit.
+// call. It also sets [KafkaVariable], which child processes inherit.
 func StartKafka(progress io.Writer) (string, error) {
 	address, err := ownKafka.start(progress)
 	if err != nil {

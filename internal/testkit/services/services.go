@@ -1,6 +1,6 @@
-// Package services gives tests PostgreSQL, Kafka and RabbitMQ. DATABASE_URL,
-// KAFKA_BROKERS and AMQP_URL name running servers. "make services-up" starts all
-// three, and writes these variables to .services/env.
+// Package services gives tests PostgreSQL, Kafka and RabbitMQ. SEMEL_TEST_DATABASE_URL,
+// SEMEL_TEST_KAFKA_BROKERS and SEMEL_TEST_AMQP_URL name running servers.
+// "make services-up" starts all three, and writes these variables to .services/env.
 //
 // Without its variable, PostgreSQL is started for this process when a test first asks
 // for it, and so is a Kafka in memory. A test that lacks RabbitMQ or a program is
@@ -24,9 +24,9 @@ import (
 
 // The variables that name the services.
 const (
-	PostgresVariable = "DATABASE_URL"
-	KafkaVariable    = "KAFKA_BROKERS"
-	RabbitMQVariable = "AMQP_URL"
+	PostgresVariable = "SEMEL_TEST_DATABASE_URL"
+	KafkaVariable    = "SEMEL_TEST_KAFKA_BROKERS"
+	RabbitMQVariable = "SEMEL_TEST_AMQP_URL"
 )
 
 // GivenVariable is "1" if the contributor gave a service, as on macOS.
@@ -37,7 +37,7 @@ const GivenVariable = "SEMEL_SERVICES_GIVEN"
 // schemas in it, for the tests of later processes. A contributor's own database is left clean.
 const ShelfVariable = "SEMEL_TEST_SHELF"
 
-// fakeKafkaVariable is "1" if KAFKA_BROKERS names the Kafka in memory.
+// fakeKafkaVariable is "1" if SEMEL_TEST_KAFKA_BROKERS names the Kafka in memory.
 const fakeKafkaVariable = "SEMEL_TEST_KFAKE"
 
 // The variables that turn a missing service into a failure.
@@ -72,7 +72,7 @@ func PostgresURL() (string, error) {
 }
 
 // Kafka returns the addresses of the test brokers, after one of them answered. Without
-// KAFKA_BROKERS, it starts a Kafka in memory.
+// SEMEL_TEST_KAFKA_BROKERS, it starts a Kafka in memory.
 func Kafka(tb testing.TB) []string {
 	tb.Helper()
 	if !IsGiven(KafkaVariable) && !required() {

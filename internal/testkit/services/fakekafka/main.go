@@ -1,4 +1,4 @@
-// Command fakekafka runs franz-go's Kafka in memory, prints KAFKA_BROKERS with its address,
+// Command fakekafka runs franz-go's Kafka in memory, prints SEMEL_TEST_KAFKA_BROKERS with its address,
 // and stops when standard input ends. It is a command, because package services must not
 // import a broker client.
 package main
@@ -22,6 +22,6 @@ func main() {
 	}
 	defer cluster.Close()
 	fmt.Fprintln(os.Stderr, "Kafka in memory (kfake), started for this run")
-	fmt.Println("KAFKA_BROKERS=" + strings.Join(cluster.ListenAddrs(), ","))
+	fmt.Println("SEMEL_TEST_KAFKA_BROKERS=" + strings.Join(cluster.ListenAddrs(), ","))
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }

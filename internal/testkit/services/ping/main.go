@@ -1,6 +1,6 @@
 // Command ping checks connectivity and credentials before a test run starts.
-// Its arguments name the variables to check: DATABASE_URL, KAFKA_BROKERS,
-// AMQP_URL.
+// Its arguments name the variables to check: SEMEL_TEST_DATABASE_URL, SEMEL_TEST_KAFKA_BROKERS,
+// SEMEL_TEST_AMQP_URL.
 package main
 
 import (

@@ -1,6 +1,6 @@
-// Command serve starts PostgreSQL, prints DATABASE_URL with its value, and stops the server
-// when standard input ends. The library's tests run it, because their module must not
-// depend on this one.
+// Command serve starts PostgreSQL, prints SEMEL_TEST_DATABASE_URL with its value, and stops
+// the server when standard input ends. The library's tests run it, because their module must
+// not depend on this one.
 package main
 
 import (
@@ -19,6 +19,6 @@ func main() {
 		os.Exit(1)
 	}
 	defer stop()
-	fmt.Println("DATABASE_URL=" + url)
+	fmt.Println("SEMEL_TEST_DATABASE_URL=" + url)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }

@@ -5,13 +5,21 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestPure(*testing.T) { fmt.Println("parallel", flag.Lookup("test.parallel").Value) }
+func TestPure(t *testing.T) {
+	fmt.Println("parallel", flag.Lookup("test.parallel").Value)
+	for _, variable := range []string{"DATABASE_URL", "KAFKA_BROKERS", "AMQP_URL"} {
+		if strings.Contains(os.Getenv(variable), "contributor") {
+			t.Errorf("an example would use the contributor's own server in %s", variable)
+		}
+	}
+}
 
 func TestDatabase(t *testing.T) { useDatabase(t) }
 
@@ -33,7 +41,10 @@ func Example() {
 
 func useDatabase(t *testing.T) {
 	address := services.Postgres(t)
-	if address != os.Getenv("DATABASE_URL") {
+	if strings.Contains(address, "contributor") {
+		t.Fatal("the test has got the contributor's own database")
+	}
+	if address != os.Getenv(services.PostgresVariable) {
 		t.Fatal("a child process would not find the database")
 	}
 	server, err := url.Parse(address)
