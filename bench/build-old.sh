@@ -7,7 +7,7 @@ export GOWORK=off
 
 commit=$(git rev-parse --verify --end-of-options "${1:?usage: build-old.sh REVISION}^{commit}")
 
-oldest=8630b9c6
+oldest=43819f19
 if ! git merge-base --is-ancestor "$oldest" "$commit"; then
 	echo "revision $1 is too old for these benchmarks: choose $oldest or a commit that contains it" >&2
 	exit 1
@@ -25,8 +25,5 @@ cp -R ../internal/testkit "$dir/library/internal/"
 cp go.mod go.sum "$dir"
 go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
 
-tags=
-grep -rq MaxRate "$dir/library/breaker/httpbreaker" || tags=nomaxrate
-
-go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
+go build -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

@@ -140,9 +140,7 @@ func (u underMaxRate) replica(pool *pgxpool.Pool, schema string, server *httptes
 		return nil, err
 	}
 	cfg := httpbreaker.Config{Base: server.Client().Transport, Logger: silent(), Name: func(r *http.Request) string { return r.URL.Path }}
-	if err := setMaxRate(&cfg, ledger, u.perSecond); err != nil {
-		return nil, err
-	}
+	cfg.MaxRate = ledger.Rate(u.perSecond, time.Second)
 	transport := httpbreaker.New(cfg)
 	h := handler.Prepared(func(ctx context.Context, _ anyPayload, msg *handler.Message) ([]byte, error) {
 		return ledger.Do(ctx, msg, "book", postTo(transport, server.URL+msg.Type), calls.Options{KeyTTL: time.Hour})

@@ -53,8 +53,9 @@ func (s Store) Admit(ctx context.Context, q pgscan.Querier, own relayhint.Identi
 // withRoute records own, which routes by aggregate type, if the outbox seems to have that route under another name.
 // It returns the resulting row.
 //
-// Relays of release schema30 have an unknown target for this route. So the outbox has recorded only their
-// system, which would admit any topic. Or it still has the fixed target that their service had before them.
+// A stored destination can stand for this route in two other forms. It may name only the system, which would
+// admit any topic. Or it may name the fixed target that the service had before, while the latest relays have
+// recorded an unknown target.
 func (s Store) withRoute(ctx context.Context, q pgscan.Querier, row Row, own relayhint.Identity) (Row, error) {
 	isOutdated := row.Current == own.System() && row.MovingTo != own
 	if row.Current.System() == own.System() && !row.allows(own) {

@@ -23,7 +23,7 @@ import (
 type Commit string
 
 // Last is the last release. A rolling deploy is supported from no other.
-const Last Commit = "8630b9c648340ce7f848e587c97b73985956d43e"
+const Last Commit = "43819f19f9be7adec0daaee7f524f13fd37a8d36"
 
 const testPrefix = "TestUpgrade_"
 
@@ -71,8 +71,7 @@ func BuildCurrent(tb testing.TB, source string) string {
 	return build(tb, filepath.Dir(source), source)
 }
 
-// unpack returns the folder with the release's files. The folder stays, because Go's
-// build cache only serves packages at the same path.
+// unpack returns the folder with the release's files. The folder stays for later tests.
 func (c Commit) unpack(ctx context.Context, root string) (string, error) {
 	releases := filepath.Join(root, ".services", "releases")
 	tree := filepath.Join(releases, string(c))

@@ -98,9 +98,7 @@ func (p *process) lastOutput() string {
 	const maxBytes = 8 << 10
 	var kept strings.Builder
 	for _, line := range p.stderr.Lines() {
-		isDead := strings.Contains(line, "message dead-lettered") ||
-			strings.Contains(line, "message is dead") // from a child of an earlier release
-		if !isDead && !strings.Contains(line, "attempt failed") {
+		if !strings.Contains(line, "message dead-lettered") && !strings.Contains(line, "attempt failed") {
 			kept.WriteString(line)
 		}
 	}
