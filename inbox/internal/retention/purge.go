@@ -78,8 +78,13 @@ func (k *Keeper) purgeRecords(ctx context.Context, progress func(int64, float64)
 	if waits, err := k.hasOpenGap(ctx); waits || err != nil {
 		return 0, err
 	}
-	retention, err := k.agreeOnRetention(ctx, k.cfg.Pool, k.asked())
-	if err != nil {
+	own, retention, err := k.agreeOnRetention(ctx, k.cfg.Pool, k.asked())
+	if err == nil && retention != own {
+		// If the other process has started after this one, the record does not show the doctor yet that a
+		// process inherits its time.
+		err = k.cfg.Records.NoteDefaultRetention(ctx, k.cfg.Pool, k.cfg.Consumer, own)
+	}
+	if err != nil || retention < 0 {
 		return 0, err
 	}
 	var purged int64
@@ -109,7 +114,7 @@ func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
 //
 // The request holds the cutoff of this moment: the time before which records may be deleted. So a scan deletes
 // only records that this process would have deleted. To take the retention from the consumer's recorded
-// settings would not be safe, because any process that starts overwrites them.
+// settings would not be safe, because a process that starts with a shorter Retention overwrites them.
 func (k *Keeper) requestPurge(ctx context.Context, retention time.Duration) (requested bool, err error) {
 	tag, err := k.cfg.Pool.Exec(ctx, k.sql("request_purge"), dedup.ConsumerID(k.cfg.Consumer), retention, k.rhythm.Every)
 	if err != nil && !purgesAlone(err) {

@@ -3,6 +3,9 @@
 // A webhook provider may send copies for longer than the default retention. The longest such time is the
 // providers' retention. It is stored in the database, because the process that purges may have no webhook
 // handler.
+//
+// Each process also records its retention. A process with the default inherits a recorded time that is longer,
+// because another deployment of the consumer may need it. Only a retention that the user has set shortens it.
 package retention
 
 import (
@@ -54,7 +57,7 @@ type Config struct {
 	Logger           *slog.Logger
 
 	// Retention is how long the record of a handled message is kept. IsDefault reports that the user has not
-	// set it. Only then does the providers' retention extend it.
+	// set it. Only then do the providers' retention and the recorded one extend it.
 	Retention time.Duration
 	IsDefault bool
 
@@ -92,6 +95,9 @@ type Keeper struct {
 
 	// isAdmitted is set once [Keeper.Admit] has passed.
 	isAdmitted atomic.Bool
+
+	// loggedInherited is the inherited retention that the process has last logged.
+	loggedInherited atomic.Int64
 
 	warnedOfShort, warnedOfGrant sync.Once
 }
@@ -187,7 +193,7 @@ func (k *Keeper) noteSettings(ctx context.Context, db dedup.DB) error {
 	// twice: the first round records the settings, and the second finds the retention unchanged.
 	var noted time.Duration
 	for {
-		current, err := k.agreeOnRetention(ctx, db, asked)
+		current, _, err := k.agreeOnRetention(ctx, db, asked)
 		if err != nil {
 			return err
 		}
@@ -197,30 +203,34 @@ func (k *Keeper) noteSettings(ctx context.Context, db dedup.DB) error {
 			return nil
 		}
 		settings.Retention, noted = current, current
+		if k.cfg.IsDefault {
+			settings.DefaultRetention = current
+		}
 		if err := k.cfg.Records.NoteSettings(ctx, db, k.cfg.Consumer, settings); err != nil {
 			return err
 		}
 	}
 }
 
-// agreeOnRetention raises the providers' retention in the database to asked, and returns the
-// retention by which this process purges.
-func (k *Keeper) agreeOnRetention(ctx context.Context, db dedup.DB, asked time.Duration) (time.Duration, error) {
-	var microseconds int64
-	if err := db.QueryRow(ctx, k.sql("provider_retention"), dedup.ConsumerID(k.cfg.Consumer)).Scan(&microseconds); err != nil {
-		return 0, fmt.Errorf("read the retention of webhook providers: %w", err)
+// agreeOnRetention raises the providers' retention in the database to asked. It returns the retention of this
+// process on its own, and the one by which it purges. They differ if it inherits the recorded retention.
+// A negative time means forever.
+func (k *Keeper) agreeOnRetention(ctx context.Context, db dedup.DB, asked time.Duration) (own, inForce time.Duration, err error) {
+	needed, recorded, err := k.readRetentions(ctx, db)
+	if err != nil {
+		return 0, 0, err
 	}
-	needed := time.Duration(microseconds) * time.Microsecond
 	if needed < asked {
 		if err := k.raiseProviderRetention(ctx, db, asked); err != nil {
-			return 0, fmt.Errorf("store the retention of webhook providers: %w", err)
+			return 0, 0, fmt.Errorf("store the retention of webhook providers: %w", err)
 		}
 		needed = asked
 	} else {
 		k.isDenied.Store(false) // another process may have stored it
 	}
 	if k.cfg.IsDefault {
-		return max(k.cfg.Retention, needed), nil
+		own = max(k.cfg.Retention, needed)
+		return own, k.inherit(ctx, own, recorded), nil
 	}
 	if k.cfg.purgesRecords() && k.cfg.Retention < needed {
 		k.warnedOfShort.Do(func() {
@@ -228,7 +238,35 @@ func (k *Keeper) agreeOnRetention(ctx context.Context, db dedup.DB, asked time.D
 				slog.Duration("retention", k.cfg.Retention), slog.Duration("needed", needed))
 		})
 	}
-	return k.cfg.Retention, nil
+	return k.cfg.Retention, k.cfg.Retention, nil
+}
+
+// readRetentions returns the providers' retention and the recorded one. Each is 0 if there is none.
+func (k *Keeper) readRetentions(ctx context.Context, db dedup.DB) (needed, recorded time.Duration, err error) {
+	var neededMicros, recordedMicros int64
+	if err := db.QueryRow(ctx, k.sql("retentions"), dedup.ConsumerID(k.cfg.Consumer)).Scan(&neededMicros, &recordedMicros); err != nil {
+		return 0, 0, fmt.Errorf("read the consumer's retention: %w", err)
+	}
+	return time.Duration(neededMicros) * time.Microsecond, time.Duration(recordedMicros) * time.Microsecond, nil
+}
+
+// inherit returns the longer of a default retention and the recorded one. It logs each time that it inherits
+// once, because a single backfill with KeepForever would otherwise end all purging unnoticed.
+func (k *Keeper) inherit(ctx context.Context, own, recorded time.Duration) time.Duration {
+	settings := dedupstore.Settings{Retention: recorded, DefaultRetention: own}
+	if !settings.InheritsRetention() {
+		k.loggedInherited.Store(0)
+		return own
+	}
+	if k.loggedInherited.Swap(int64(recorded)) != int64(recorded) {
+		kept := recorded.String()
+		if recorded < 0 {
+			kept = "forever"
+		}
+		k.cfg.Logger.WarnContext(ctx, "using the longer retention that another process has recorded: set Retention in every process to confirm or shorten it",
+			slog.String("retention", kept), slog.Duration("default", own))
+	}
+	return recorded
 }
 
 // raiseProviderRetention stores asked, unless a longer time is stored. If the role lacks the privilege, it

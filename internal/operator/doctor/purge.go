@@ -12,7 +12,7 @@ import (
 
 const purgeCheck = "purge"
 
-// Purges reports consumers whose purge is overdue.
+// Purges reports consumers whose purge is overdue, or follows an inherited retention.
 // The purge deletes the records of handled ids after the retention. It is overdue if it has not run for a
 // day, and a record has been expired for a day.
 func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
@@ -22,6 +22,9 @@ func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer)
 	for _, c := range consumers {
 		if c.Retention == 0 {
 			continue // the retention is unknown, which the check Settings reports
+		}
+		if c.Settings.InheritsRetention() && c.Retention == c.Settings.Retention { // the operator has given no other
+			findings = append(findings, inheritedRetention(c))
 		}
 		f := Finding{Check: purgeCheck, Consumer: c.Name, Level: OK, Found: "purging is off: ids are kept forever"}
 		if c.Retention < 0 {
@@ -49,4 +52,19 @@ func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer)
 		findings = append(findings, f)
 	}
 	return findings
+}
+
+// inheritedRetention reports a retention that no running process may have asked for, such as that of a backfill.
+func inheritedRetention(c Consumer) Finding {
+	kept := "forever"
+	if c.Retention > 0 {
+		kept = "for " + Span(c.Retention)
+	}
+	return Finding{
+		Check: purgeCheck, Consumer: c.Name, Level: Warning,
+		Found: fmt.Sprintf("a process without Config.Retention keeps ids %s instead of its default of %s, because another process has recorded that time",
+			kept, Span(c.Settings.DefaultRetention)),
+		Why: "the longer time stays in force after that process has ended, so the table may grow more than you expect",
+		Do:  "set Config.Retention to the time that you need, in every process",
+	}
 }

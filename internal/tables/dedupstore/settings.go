@@ -49,6 +49,15 @@ type Settings struct {
 	RetryShortest, RetryLongest time.Duration
 
 	DeadLetterRetention time.Duration // of resolved and discarded dead letters
+
+	// DefaultRetention is set by a process whose user has set no retention. It is the time that this process
+	// would use on its own.
+	DefaultRetention time.Duration
+}
+
+// InheritsRetention reports whether a process with the default uses the longer retention of another process.
+func (s Settings) InheritsRetention() bool {
+	return s.DefaultRetention > 0 && (s.Retention < 0 || s.Retention > s.DefaultRetention)
 }
 
 // ConsumerSettings are the recorded settings of one consumer.
@@ -76,6 +85,7 @@ type storedSettings struct {
 	HasNoSource         bool    `json:"no_source,omitempty"`
 	MaxBatch            int     `json:"max_batch,omitempty"`
 	Retention           seconds `json:"retention,omitempty"`
+	DefaultRetention    seconds `json:"default_retention,omitempty"`
 	HandlerTimeout      seconds `json:"handler_timeout,omitempty"`
 	MaxPayload          int     `json:"max_payload,omitempty"`
 	Ordering            string  `json:"ordering,omitempty"`
@@ -123,9 +133,9 @@ const maxNoteTries = 20
 
 // NoteSettings records a consumer's settings if they have changed or are over a day old. It
 // does nothing for an unregistered consumer. An empty Ordering keeps a recorded "strict" or "via_inbox",
-// and is otherwise recorded as "per_key".
+// and is otherwise recorded as "per_key". With a DefaultRetention, it keeps a recorded retention that is longer.
 //
-// It ignores a permission error, because only `semel doctor` needs the
+// It ignores a permission error, because a consumer also runs without recorded
 // settings. That error would abort a transaction, so db must be a pool or a
 // connection outside a transaction. The write does not wait for a synchronous standby.
 func (s Store) NoteSettings(ctx context.Context, db dedup.DB, consumer string, settings Settings) error {
@@ -135,7 +145,7 @@ func (s Store) NoteSettings(ctx context.Context, db dedup.DB, consumer string, s
 		MaxPayload: settings.MaxPayload, Ordering: cmp.Or(settings.Ordering, "per_key"), TooOld: settings.TooOld, HasNoSource: settings.HasNoSource,
 		RetryAttempts: settings.RetryAttempts, RetryMaxAge: seconds(settings.RetryMaxAge),
 		RetryShortest: seconds(settings.RetryShortest), RetryLongest: seconds(settings.RetryLongest),
-		DeadLetterRetention: seconds(settings.DeadLetterRetention),
+		DeadLetterRetention: seconds(settings.DeadLetterRetention), DefaultRetention: seconds(settings.DefaultRetention),
 	})
 	if err == nil {
 		// The third argument lets the commit skip the wait for a standby. If a caller passes a transaction after
@@ -150,6 +160,16 @@ func (s Store) NoteSettings(ctx context.Context, db dedup.DB, consumer string, s
 	}
 	if err != nil && !sqlstate.Is(err, sqlstate.Forbidden, sqlstate.Serialization) {
 		return fmt.Errorf("record the settings of consumer %.64q: %w", consumer, err)
+	}
+	return nil
+}
+
+// NoteDefaultRetention adds [Settings.DefaultRetention] to the settings that another process has recorded, and
+// leaves the rest of them. Like [Store.NoteSettings], it ignores a permission error and a conflict.
+func (s Store) NoteDefaultRetention(ctx context.Context, db dedup.DB, consumer string, retention time.Duration) error {
+	_, err := db.Exec(ctx, s.sql("settings_note_default"), dedup.ConsumerID(consumer), retention.Seconds())
+	if err != nil && !sqlstate.Is(err, sqlstate.Forbidden, sqlstate.Serialization) {
+		return fmt.Errorf("record the default retention of consumer %.64q: %w", consumer, err)
 	}
 	return nil
 }
@@ -184,7 +204,7 @@ func decodeSettings(row pgx.CollectableRow) (ConsumerSettings, error) {
 		MaxPayload: stored.MaxPayload, Ordering: stored.Ordering, TooOld: stored.TooOld, HasNoSource: stored.HasNoSource,
 		RetryAttempts: stored.RetryAttempts, RetryMaxAge: time.Duration(stored.RetryMaxAge),
 		RetryShortest: time.Duration(stored.RetryShortest), RetryLongest: time.Duration(stored.RetryLongest),
-		DeadLetterRetention: time.Duration(stored.DeadLetterRetention),
+		DeadLetterRetention: time.Duration(stored.DeadLetterRetention), DefaultRetention: time.Duration(stored.DefaultRetention),
 	}
 	return c, nil
 }
