@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -251,4 +252,58 @@ func TestRelay_Archives(t *testing.T) {
 	require.Zero(t, b.old(t))
 	_, ids := archived(t, dir)
 	require.Len(t, ids, old)
+}
+
+// A nightly command archives events after 60 days, and a relay has the default of 7 days. The relay once
+// deleted each event before the command found it, so nothing was ever archived.
+func TestRelay_LeavesEventsToAnArchivingPurge(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.fill(t, 20) // these events are 30 days old
+	old, dir := b.old(t), t.TempDir()
+	nightly := func() int64 {
+		deleted, err := outboxpurge.New(b.Schema).Purge(t.Context(), b.Pool, 60*24*time.Hour, outboxpurge.Config{Archive: outbox.DirectoryArchive(dir)})
+		require.NoError(t, err)
+		return deleted
+	}
+	require.Zero(t, nightly()+nightly())
+	require.Empty(t, files(t, dir))
+
+	log := &testkit.Log{}
+	b.due(t)
+	stop := b.purging(t, b.NewPool(t, 6), time.Hour, outbox.RelayConfig{}, log)
+	testkit.Await(t, "the relay's purge", func() bool { return log.Has("purge failed") || log.Has("purged old rows") })
+	testkit.Await(t, "the pending events", func() bool { return b.counts(t)["pending"] == 0 })
+	stop()
+
+	require.Equal(t, old, b.old(t))
+	require.True(t, log.Has("purge failed", "KeepForever"))
+	require.Equal(t, 1, query[int](t, b, `SELECT count(*)::int FROM semel.archive_batches`), "only the first night adds a row")
+	b.exec(t, `UPDATE semel.outbox SET published_at = published_at - interval '31 days', discarded_at = discarded_at - interval '31 days'`)
+	require.EqualValues(t, old, nightly())
+	_, ids := archived(t, dir)
+	require.Len(t, ids, old)
+}
+
+// The first purge with an archive fails before it has begun a batch. A purge without one must still leave the
+// events alone, until an operator ends the archiving.
+func TestPurge_FailedArchivingGuardsTheEvents(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.fill(t, 2)
+	old := b.old(t)
+	b.exec(t, `ALTER TABLE semel.outbox ADD COLUMN note text`)
+	_, err := b.purgeTo(t, outbox.DirectoryArchive(t.TempDir()), 0)
+	require.ErrorContains(t, err, "columns that this version does not archive")
+
+	_, err = b.purgeTo(t, nil, 0)
+	require.ErrorContains(t, err, "is purged to an archive")
+
+	b.exec(t, `DELETE FROM semel.archive_batches`)
+	deleted, err := b.purgeTo(t, nil, 0)
+	require.NoError(t, err)
+	require.EqualValues(t, old, deleted)
 }

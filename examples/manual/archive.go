@@ -15,3 +15,8 @@ func ArchivingRelay(publisher handler.Publisher) semel.Relay {
 		Archive:   outbox.DirectoryArchive("/mnt/archive/shop"),
 	}}
 }
+
+// KeepingRelay leaves the purge to a nightly job.
+func KeepingRelay(publisher handler.Publisher) semel.Relay {
+	return semel.Relay{Publisher: publisher, Config: outbox.RelayConfig{Retention: outbox.KeepForever}}
+}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"embed"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -70,7 +71,14 @@ type Purge struct {
 }
 
 // Purge finishes an interrupted batch, then archives and deletes old events.
+//
+// It leaves a row in archive_batches even if it finds no event, or fails. That row stops the purges without an
+// archive. One with a shorter retention would otherwise delete each event before it is old enough for this one.
 func (s Table) Purge(ctx context.Context, db querier, p Purge) (deleted int64, err error) {
 	a := archiving{Table: s, heap: p.Heap, db: db, archive: p.To, retention: p.Retention, before: p.Before, batch: p.Batch}
-	return a.run(ctx, p.Blocks, p.Progress)
+	deleted, err = a.run(ctx, p.Blocks, p.Progress)
+	if _, markErr := a.exec(ctx, a.sql("archive_mark")); markErr != nil && err == nil {
+		err = fmt.Errorf("mark the outbox as archived: %w", markErr)
+	}
+	return deleted, err
 }

@@ -77,8 +77,8 @@ type Config struct {
 // changed meanwhile stays and is archived again.
 //
 // While the archive fails or has a conflicting object, nothing is deleted, and
-// the error names the object ([archive.Error]). Once an outbox has been
-// archived, a purge without an archive is refused.
+// the error names the object ([archive.Error]). Once a purge with an archive has run,
+// even one that found no event, a purge without an archive is refused.
 //
 // It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, db pgscan.Querier, olderThan time.Duration, cfg Config) (deleted int64, err error) {
@@ -139,4 +139,5 @@ func (s Store) refuseUnarchived(ctx context.Context, db pgscan.Querier) error {
 	return nil
 }
 
-var errArchived = errors.New("this outbox is purged to an archive: specify the archive, or delete the rows of archive_batches to stop archiving")
+var errArchived = errors.New("this outbox is purged to an archive: if another process archives it, set this relay's Retention to KeepForever (-retention 0); " +
+	"otherwise specify the archive, or delete the rows of archive_batches to stop archiving")
