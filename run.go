@@ -31,7 +31,8 @@ import (
 //
 // If only some schemas are unavailable, the other schemas and the tasks start without them.
 // Each unavailable schema delays this start by up to three times its StatementTimeout. Run still
-// waits for all migrations, and until it can read the buckets of each Kafka source.
+// waits for all migrations, and until it can read the buckets of each Kafka source. If such a
+// schema then fails a start check, Run logs the error and repeats the checks until they pass.
 //
 // A task must return soon after its context ends. If it returns nil earlier, the service
 // goes on. Its error or panic shuts the service down. At shutdown, it may return the error of

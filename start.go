@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/redact"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -78,16 +79,25 @@ func (r *run) checkTenants(ctx context.Context) (ready tenants, err error) {
 }
 
 // startLate repeats the start checks of a tenant that the service has started without, and lets the tenant
-// run when they pass.
+// run when they pass. No failed check ends the service, because it already serves its other tenants.
 func (r *run) startLate(ctx context.Context, t *tenant) error {
 	if isClosed(t.started) {
 		return nil
 	}
 	r.log.ErrorContext(ctx, "schema is unavailable: the service started without that schema's consumers and relays, and keeps retrying", slog.String("schema", t.schema))
 	t.isLate = true
-	check := func(ctx context.Context) error { return r.retryInOutage(ctx, t.check) }
-	if err := r.retryIfLate(ctx, t, check); err != nil || ctx.Err() != nil {
-		return err
+	var logged pace.Throttle
+	for {
+		err := r.retryInOutage(ctx, t.check)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err == nil {
+			break
+		}
+		if !r.awaitRemedy(ctx, t, err, &logged) {
+			return nil
+		}
 	}
 	r.log.InfoContext(ctx, "schema is now available: starting its consumers and relays", slog.String("schema", t.schema))
 	close(t.started)
@@ -103,13 +113,18 @@ func (r *run) retryIfLate(ctx context.Context, t *tenant, start func(context.Con
 		if !t.isLate || !control.IsRefusal(err) {
 			return err
 		}
-		if logged.DueEvery(logOutageEvery) {
-			r.log.ErrorContext(ctx, "schema became available, but its setup is unsafe: retrying", slog.String("schema", t.schema), slog.Any("error", err))
-		}
-		if !pace.Sleep(retryMaxDelay, ctx.Done()) {
+		if !r.awaitRemedy(ctx, t, err, &logged) {
 			return nil
 		}
 	}
+}
+
+// awaitRemedy logs why a late tenant cannot start, and waits for the next attempt. It returns false if ctx ends.
+func (r *run) awaitRemedy(ctx context.Context, t *tenant, err error, logged *pace.Throttle) bool {
+	if logged.DueEvery(logOutageEvery) {
+		r.log.ErrorContext(ctx, "schema became available, but its setup is unsafe or incomplete: retrying", slog.String("schema", t.schema), slog.Any("error", redact.URLs(err)))
+	}
+	return pace.Sleep(retryMaxDelay, ctx.Done())
 }
 
 // outlastRefusal handles the end of a source for which [Service.Ready] has stopped waiting. It returns err,

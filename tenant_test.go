@@ -2,6 +2,7 @@ package semel_test
 
 import (
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -22,6 +23,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -265,6 +267,79 @@ func TestTenant_LockedStartsLate(t *testing.T) {
 			require.NoError(t, r.stop(t))
 		})
 	}
+}
+
+// A tenant is locked at the start, and then turns out to need a migration or a grant. That once ended a
+// process which was already serving the other tenants.
+func TestTenant_LateAndMisinstalled(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	tests := []struct {
+		name, remedy string
+
+		// damage gets the service's role, and returns the repair.
+		damage func(t *testing.T, b *testBundle, role string) (repair func())
+	}{
+		{name: "OldSchema", remedy: "semel migrate up", damage: func(t *testing.T, b *testBundle, _ string) func() {
+			b.exec(t, `CREATE TABLE last_migration AS SELECT * FROM schema_migrations ORDER BY version DESC LIMIT 1;
+				DELETE FROM schema_migrations WHERE version = (SELECT version FROM last_migration)`)
+			return func() { b.exec(t, `INSERT INTO schema_migrations TABLE last_migration`) }
+		}},
+		{name: "ConsumerLacksAGrant", remedy: "GRANT ", damage: func(t *testing.T, b *testBundle, role string) func() {
+			b.exec(t, `REVOKE INSERT ON dead_letters FROM `+role)
+			return func() { b.exec(t, `GRANT INSERT ON dead_letters TO `+role) }
+		}},
+		{name: "RelayLacksAGrant", remedy: "GRANT ", damage: func(t *testing.T, b *testBundle, role string) func() {
+			b.exec(t, `REVOKE UPDATE ON relay_leases FROM `+role)
+			return func() { b.exec(t, `GRANT UPDATE ON relay_leases TO `+role) }
+		}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			all := setupTenants(t, 2, time.Hour)
+			b, other := all[0], all[1]
+			role := createRole(t, all)
+			b.connect(t, func(config *pgxpool.Config) {
+				config.ConnConfig.RuntimeParams["role"], config.ConnConfig.RuntimeParams["lock_timeout"] = role, "100ms"
+			})
+			repair := tt.damage(t, b, role)
+			unlock := b.lock(t, "schema_migrations")
+			defer unlock()
+			r := b.start(t)
+
+			unlock()
+
+			testkit.Await(t, "the report", func() bool {
+				return b.log.Has("ERROR", "schema became available", b.db.Schema, tt.remedy) || r.hasEnded()
+			})
+			require.False(t, r.hasEnded())
+			require.NoError(t, r.Ready(t.Context()))
+			other.requireServed(t, r)
+			repair()
+			b.requireServed(t, r)
+			require.NoError(t, r.stop(t))
+		})
+	}
+}
+
+// createRole creates a role that may run the consumers and relays of all tenants.
+func createRole(t *testing.T, all []*testBundle) string {
+	t.Helper()
+	role := strings.ToLower("semel_test_" + rand.Text())
+	var grants strings.Builder
+	for _, b := range all {
+		require.NoError(t, schema.Grants(&grants, b.db.Schema, schema.Application, role))
+		require.NoError(t, schema.Grants(&grants, b.db.Schema, schema.Relay, role))
+	}
+	all[0].exec(t, `CREATE ROLE `+role+`;`+grants.String())
+	t.Cleanup(func() {
+		_, err := all[0].db.Pool.Exec(context.Background(), `DROP OWNED BY `+role+`; DROP ROLE `+role)
+		require.NoError(t, err)
+	})
+	return role
 }
 
 // Missing tables are a mistake in the deployment, so the healthy tenant does not start either.

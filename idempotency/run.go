@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/tables/responses"
 	"github.com/semel-go/semel/schema"
@@ -21,6 +22,13 @@ const (
 
 	// purgeBatch is the number of rows in one transaction of a purge.
 	purgeBatch = 1000
+
+	// checkTimeout limits a check of the installation. It is short, because a service may already serve
+	// requests while the first check waits for a lock, and only that check can end it.
+	checkTimeout = 10 * time.Second
+
+	// recheckDelay is the first delay of the backoff after a failed check.
+	recheckDelay = time.Second
 )
 
 // Run purges the expired keys of all APIs in the schema, at its start and then every few minutes.
@@ -35,7 +43,9 @@ const (
 // Before its first purge, Run checks the installation. It returns an error if the schema is
 // missing, too old or too new, or if the role lacks a privilege that requests need. It
 // also refuses tables that Citus distributes, and a Citus cluster without its set-up.
-// Other errors, such as an outage, are logged and retried.
+// Other errors, such as an outage, are logged and retried. If an outage or a lock delays that
+// check by more than 10 s, Run also logs and retries a faulty installation, because the process
+// may be serving other tenants by then.
 func (k *Keys) Run(ctx context.Context) error {
 	// A service passes two things in ctx: the semaphore that limits the connections of its handlers, and
 	// the list of APIs that its Telemetry reports. Without a service, these steps do nothing.
@@ -48,35 +58,43 @@ func (k *Keys) Run(ctx context.Context) error {
 	}
 	control.AddAPI(ctx, &k.requests)
 
-	store, checked := responses.NewStore(k.cfg.Schema), false
-	for isStart := true; ; isStart = false {
-		var err error
-		if !checked {
-			err = k.check(ctx, isStart)
-			checked = err == nil
-		}
-		if isMisinstalled(err) {
-			return fmt.Errorf("run idempotency for %q: %w", k.api, err)
-		}
-		if checked {
-			_, err = store.Purge(ctx, k.pool, purgeBatch)
-		}
-		if err != nil && ctx.Err() == nil {
+	if err := k.awaitInstallation(ctx); err != nil {
+		return fmt.Errorf("run idempotency for %q: %w", k.api, err)
+	}
+	store := responses.NewStore(k.cfg.Schema)
+	for ctx.Err() == nil {
+		if _, err := store.Purge(ctx, k.pool, purgeBatch); err != nil && ctx.Err() == nil {
 			k.log.WarnContext(ctx, "purge failed: retrying later", slog.Any("error", err))
 		}
-		select {
-		case <-ctx.Done():
+		pace.Sleep(jitter.Draw(purgeEvery, purgeEvery, 1), ctx.Done()) // a random delay of up to purgeEvery
+	}
+	return nil
+}
+
+// awaitInstallation repeats [Keys.check] until it passes or ctx ends. It returns an error only if the first
+// check finds a fault of the installation. A later one must not end a process that serves requests.
+func (k *Keys) awaitInstallation(ctx context.Context) error {
+	for n := 1; ; n++ {
+		switch err := k.check(ctx); {
+		case isMisinstalled(err) && n == 1:
+			return err
+		case err == nil || ctx.Err() != nil:
 			return nil
-		case <-time.After(jitter.Draw(purgeEvery, purgeEvery, 1)): // a random delay of up to purgeEvery
+		case isMisinstalled(err):
+			k.log.ErrorContext(ctx, "schema became available, but its setup is unsafe or incomplete: retrying", slog.String("schema", k.cfg.Schema), slog.Any("error", err))
+		default:
+			k.log.WarnContext(ctx, "purge failed: retrying later", slog.Any("error", err))
+		}
+		if !pace.Sleep(jitter.Draw(recheckDelay, purgeEvery, n), ctx.Done()) {
+			return nil
 		}
 	}
 }
 
 // check verifies the installation: the version of the schema, the tables under Citus, and the role's
-// privileges. A missing set-up for Citus counts only at the start, because a repeated check comes minutes
-// later, and must not end a process that serves requests.
-func (k *Keys) check(ctx context.Context, isStart bool) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+// privileges.
+func (k *Keys) check(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	if err := schema.Check(ctx, k.pool, k.cfg.Schema); err != nil {
 		return err
@@ -88,7 +106,7 @@ func (k *Keys) check(ctx context.Context, isStart bool) error {
 	if err := tables.CheckLocal(); err != nil {
 		return err
 	}
-	if err := tables.CheckSetup(); err != nil && isStart {
+	if err := tables.CheckSetup(); err != nil {
 		return err
 	}
 	var allowed bool

@@ -115,6 +115,41 @@ func TestRun_Grants(t *testing.T) {
 	require.Equal(t, 1, b.count(t, "orders"))
 }
 
+// The schema of one tenant is locked when Run starts, and then turns out to need a migration. That once ended
+// a service which had been serving its other tenants for some time.
+func TestRun_LateAndMisinstalled(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	keys := b.keys(t, idempotency.Config{})
+	post(keys.Handler(placeOrder), "k")
+	b.exec(t, `UPDATE responses SET keep_until = '-infinity';
+		CREATE TABLE last_migration AS SELECT * FROM schema_migrations ORDER BY version DESC LIMIT 1;
+		DELETE FROM schema_migrations WHERE version = (SELECT version FROM last_migration)`)
+	lock, err := b.Pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer lock.Rollback(t.Context()) //nolint:errcheck // for a failed test
+	_, err = lock.Exec(t.Context(), `LOCK TABLE schema_migrations`)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- keys.Run(ctx) }()
+	testkit.Await(t, "the end of the first check", func() bool { return b.log.Has("WARN", "purge failed") })
+
+	require.NoError(t, lock.Rollback(t.Context()))
+
+	testkit.Await(t, "the report", func() bool {
+		return b.log.Has("ERROR", "schema became available", "semel migrate up") || len(ended) > 0
+	})
+	require.Empty(t, ended)
+	b.exec(t, `INSERT INTO schema_migrations TABLE last_migration`)
+	testkit.Await(t, "the purge", func() bool { return b.count(t, "responses") == 0 })
+	cancel()
+	require.NoError(t, <-ended)
+}
+
 // An outage does not stop the service.
 func TestRun_Outage(t *testing.T) {
 	t.Parallel()
