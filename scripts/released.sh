@@ -315,7 +315,7 @@ record() {
 	"$root/scripts/tools.sh" apidiff
 	mkdir "$new"
 	# Export data and the stacks of panics would otherwise hold the paths of this machine.
-	export GOFLAGS=-trimpath
+	export GOFLAGS="${GOFLAGS:-} -trimpath"
 
 	build semel ./cmd/semel
 	commands | sort >"$new/cli.txt"
