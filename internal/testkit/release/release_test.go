@@ -14,10 +14,13 @@ import (
 func TestUpgrade_BuildsTheOldLibrary(t *testing.T) {
 	t.Parallel()
 
-	out, err := exec.CommandContext(t.Context(), release.Last.Build(t, "testdata/origin.go")).Output()
+	// The last release would not do, because the working tree may still have its schema version.
+	const schema30 release.Commit = "8630b9c648340ce7f848e587c97b73985956d43e"
+
+	out, err := exec.CommandContext(t.Context(), schema30.Build(t, "testdata/origin.go")).Output()
 
 	require.NoError(t, err)
-	require.Contains(t, string(out), string(release.Last))
+	require.Equal(t, "30", string(out))
 }
 
 func TestBuild_WithoutHistory(t *testing.T) {
