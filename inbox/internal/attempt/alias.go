@@ -19,14 +19,14 @@ import (
 //
 // A RabbitMQ message can have one id in its property message_id, and another in a header. The engine claims
 // it under the property, and has the header's id in Message.AliasID. But a copy without the property is
-// claimed under the header, and so are the records of release schema7, which is named after its schema
-// version. The two claims would not conflict, so both would run the handler.
+// claimed under the header, and a database can hold old records under the header even of messages that
+// had both ids. The two claims would not conflict, so both would run the handler.
 //
 // So the engine also looks for a record under the second id, and writes one there together with the
 // claim. That record is an alias. If a message later arrives whose own id is the alias, and its content
 // differs, it replaces the alias. Otherwise it becomes a dead letter ambiguous_id.
 
-// aliasRecord is another id under which a message may be on record, for example from release schema7.
+// aliasRecord is another id under which a message may be on record.
 type aliasRecord struct {
 	id dedup.ID
 
@@ -65,7 +65,7 @@ func (it *Item) aliasRecords() (records []*aliasRecord) {
 		records = append(records, &aliasRecord{id: dedup.MessageID(it.Alias), name: it.Alias})
 		addReplay(dedup.MessageID(it.Alias), it.Alias)
 	}
-	if it.Plan.ReplaceAlias { // release schema7 may have met the alias, and replayed the message as a mismatch
+	if it.Plan.ReplaceAlias { // the message may be on record as a replayed mismatch of that alias
 		addReplay(it.ID, it.Message.ID)
 	}
 	if it.FormerID != (dedup.ID{}) {

@@ -12,14 +12,14 @@ import (
 
 // This file keeps a Kafka record from taking effect again after an upgrade.
 //
-// If a CloudEvent has its id only in a "ce-" header, the engine claims it under that id. The releases up to
-// schema18 did not read the header, and stored the event's record and calls under its position: its topic,
-// partition and offset. Kafka may deliver that event again, so the engine also looks under the position.
+// If a CloudEvent has its id only in a "ce-" header, the engine claims it under that id. But a database
+// can hold the record and calls of such an event under its position: its topic, partition and offset. Kafka
+// may deliver that event again, so the engine also looks under the position.
 //
-// A read is enough, because no process of those releases runs beside this one.
+// A read is enough, because no running process writes that form.
 
-// positionVariant marks a record that the releases after schema18 have stored under the position of a
-// message that they claimed under its own id. It says nothing about that message's outcome.
+// positionVariant marks a record under the position of a message that was claimed under its own id.
+// It says nothing about that message's outcome.
 const positionVariant = "position"
 
 // checkPosition looks for earlier work on this delivery under the message's position. It returns

@@ -50,8 +50,8 @@ type verdict struct {
 	// unsearched reports that a column is encoded, and could not be decoded.
 	unsearched bool
 
-	// needsText reports that the erasure may miss this row. It is a call for which an older release recorded no
-	// hash of the key, and the operator has given only keys. A text, such as a name, could still find the row.
+	// needsText reports that the erasure may miss this row. It is a call that was stored without a
+	// hash of its key, and the operator has given only keys. A text, such as a name, could still find the row.
 	needsText bool
 
 	// kept lists the columns that name the person, but that an erasure does not blank.

@@ -280,8 +280,7 @@ func activityOfMessages() table {
 }
 
 // unknownKey is the value that the search reads for a call that holds a provider's answer but no key_hash.
-// Releases before schema29 did not record that hash, so the person's keys cannot find such a call. The
-// report then advises the operator to search by text.
+// The person's keys cannot find such a call, so the report advises the operator to search by text.
 const unknownKey = "?"
 
 func calls() table {

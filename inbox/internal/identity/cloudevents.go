@@ -25,8 +25,8 @@ func (r *Rules) Form(msg *handler.Message) *handler.Message {
 	return asDashedEvent(msg)
 }
 
-// formerID returns the surrogate under which release schema7 makes a structured CloudEvent a dead letter,
-// because that release does not unwrap it. It is zero for other messages.
+// formerID returns the id of a dead letter that holds this structured CloudEvent still in its envelope. Such a
+// letter has no id of the event, so it is stored under a surrogate. The id is zero for other messages.
 func formerID(msg *handler.Message) dedup.ID {
 	if msg.Envelope == nil || isDashedEvent(msg) {
 		return dedup.ID{}
@@ -35,7 +35,7 @@ func formerID(msg *handler.Message) dedup.ID {
 }
 
 // Unwrapped returns the message of a dead letter as a source would deliver it. That changes only a
-// structured CloudEvent that is still in its envelope, as in the letters of release schema7.
+// structured CloudEvent that was stored in its envelope.
 func Unwrapped(msg *handler.Message) *handler.Message {
 	event := *msg
 	event.ReadHeaders()

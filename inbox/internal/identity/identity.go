@@ -4,8 +4,8 @@
 // An alias is a second id of the same message. A surrogate replaces an unusable id, so that the message
 // can still be recorded. A position is the message's place in its broker, such as a Kafka offset.
 //
-// Ids and fingerprints are stored, so their form must not change. Some code here recognises the records
-// and dead letters of earlier releases. A release is named after its schema version, such as schema7.
+// Ids and fingerprints are stored, so their form must not change. Some code here recognises records
+// and dead letters in forms that Semel no longer writes, but that a database may still hold.
 package identity
 
 import (
