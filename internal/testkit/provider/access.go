@@ -14,9 +14,6 @@ type Access struct {
 	// each token without notice, after so many requests.
 	TokenUses int
 
-	// Anonymous also admits requests without any token.
-	Anonymous bool
-
 	// MaxRate, if set, is the number of calls and queries that the provider accepts in any second.
 	MaxRate int
 }
@@ -46,9 +43,8 @@ type admission struct {
 // refusal returns the fault of a request that must be refused, or "".
 func (a *admission) refusal(e Entry) Fault {
 	uses, isKnown := a.uses[e.Token]
-	needsToken := a.TokenUses > 0 && (e.Token != "" || !a.Anonymous)
 	switch {
-	case needsToken && (!isKnown || uses >= a.TokenUses):
+	case a.TokenUses > 0 && (!isKnown || uses >= a.TokenUses):
 		return Unauthorized
 	case a.MaxRate > 0 && len(a.recent) == a.MaxRate && e.arrival().Sub(a.recent[0]) < time.Second:
 		return RateLimited

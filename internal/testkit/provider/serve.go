@@ -27,7 +27,6 @@ func Main(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io
 	flags.DurationVar(&c.Faults.LateBy, "late-by", time.Second, "how long late work takes")
 	flags.StringVar(&c.Faults.Secret, "secret", "", "required bearer token; empty disables the check")
 	flags.IntVar(&c.Access.TokenUses, "token-uses", 0, "require a token from POST /token, and revoke it after so many requests; 0 requires none")
-	flags.BoolVar(&c.Access.Anonymous, "anonymous", false, "with -token-uses, also admit requests without any token")
 	flags.IntVar(&c.Access.MaxRate, "max-rate", 0, "calls and queries to accept in any second; 0 is no limit")
 	flags.DurationVar(&c.KeyTTL, "key-ttl", 24*time.Hour, "how long idempotency keys are remembered")
 	flags.DurationVar(&c.MaxWait, "patience", time.Minute, "maximum time between the arrival of a call and its work")

@@ -57,9 +57,6 @@ type clients struct {
 	// ledger is the path of the provider's file.
 	ledger string
 
-	// hasOld reports that half of the clients are of an older version, which may know neither a login nor StepIf.
-	hasOld bool
-
 	// inbox only stores the messages. The clients handle them.
 	inbox *inbox.Inbox
 
@@ -99,14 +96,13 @@ func (c *campaign) clients(ctx context.Context, db store, result *Result) error 
 	g := &clients{
 		spec: result.spec, store: db, log: c.logOf(result.spec), inbox: in,
 		ledger: filepath.Join(c.dir, db.name+".jsonl"),
-		hasOld: c.old[callerProgram] != "",
 		active: map[*process]map[int]bool{},
 		again:  map[int]bool{},
 	}
 	seed := rand.Uint64()
 	g.provider, err = provider.Keep(func(addr string) *exec.Cmd {
 		args := append([]string{"-addr", addr, "-ledger", g.ledger, "-attended"}, faultFlags(seed)...)
-		args = append(args, "-token-uses", fmt.Sprint(tokenUses), fmt.Sprint("-anonymous=", g.hasOld))
+		args = append(args, "-token-uses", fmt.Sprint(tokenUses))
 		return exec.Command(c.binaries[providerProgram], args...)
 	})
 	if err != nil {
@@ -125,11 +121,8 @@ func (c *campaign) clients(ctx context.Context, db store, result *Result) error 
 	result.Work, result.Kills, result.Redelivered = g.processes.versions.work, g.killsDone, g.redelivered
 	g.provider.Close() // waits for late work
 	err = errors.Join(err, finally(ctx, func(ctx context.Context) error { return g.count(ctx, result) }))
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case g.hasOld: // the old clients may have taken all cancelled orders
-		return result.Repeats.err()
 	}
 	return errors.Join(result.Repeats.err(), result.settingsErr())
 }

@@ -59,9 +59,7 @@ func (g *clients) count(ctx context.Context, r *Result) error {
 		cancelled[o.Number] = true
 	}
 	r.Cancellations = countCancellations(&r.Tally, receipts, cancelled)
-	if !g.hasOld {
-		countNeedless(&r.Tally, len(ids), entries)
-	}
+	countNeedless(&r.Tally, len(ids), entries)
 	return nil
 }
 
