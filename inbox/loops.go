@@ -25,7 +25,7 @@ import (
 //	Poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
 //	Poller.renewAll         renews their leases            three times in a first lease
 //	Queue.checkDates        readies misdated rows          every minute, or less often
-//	lines.Tracker.WatchKeys   checks the keys in lines       ten times a second, while keys wait in lines
+//	lines.Tracker.WatchKeys   checks the keys in lines       up to ten times a second, while keys wait in lines
 //	lines.Tracker.Invite    asks MaxRate for turns         before each turn, while its messages wait in lines
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
 //	retention.RetryWrite    records the settings           every StatementTimeout, if a write has failed

@@ -2,16 +2,20 @@ package lines
 
 import (
 	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 const (
 	// The poller regularly reads the first row of each known key. The time between two reads is readEvery, plus
 	// readPerKey for each key.
 	readEvery, readPerKey = 100 * time.Millisecond, 100 * time.Microsecond
+
+	// Only one in throttledReadEvery reads includes the keys of throttled lines.
+	throttledReadEvery = 100
 
 	// progressTTL is how long a line counts as progressing after a message has left it.
 	progressTTL = time.Second
@@ -185,19 +189,22 @@ func (ks *waitingKeys) ReadDelay() time.Duration {
 	return readEvery + time.Duration(ks.count.Load())*readPerKey
 }
 
-// BeginRead returns the keys whose first rows the poller must read. Only one goroutine may call
-// it and [waitingKeys.EndRead].
-func (ks *waitingKeys) BeginRead() []int64 {
+// BeginRead returns the keys whose first rows the poller must read, without those of the omitted lines. Only one
+// goroutine may call it and [waitingKeys.EndRead].
+func (ks *waitingKeys) BeginRead(omitted map[string]bool) (hashes []int64) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
-	for _, k := range ks.waiting {
-		k.addedDuringRead = false
+	for hash, k := range ks.waiting {
+		if !omitted[k.line] {
+			k.addedDuringRead = false
+			hashes = append(hashes, hash)
+		}
 	}
-	return slices.Collect(maps.Keys(ks.waiting))
+	return hashes
 }
 
-// EndRead notes the result of a read. first has the seq of the first row of each key that still waits.
-func (ks *waitingKeys) EndRead(hashes []int64, first map[int64]int64) {
+// EndRead notes the result of a read. first has the first row of each key that still waits.
+func (ks *waitingKeys) EndRead(hashes []int64, first map[int64]stored.FirstRow) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	now := time.Now()
@@ -205,12 +212,16 @@ func (ks *waitingKeys) EndRead(hashes []int64, first map[int64]int64) {
 	maps.DeleteFunc(ks.left, func(_ int64, at time.Time) bool { return now.Sub(at) > recoveryTime })
 	for _, hash := range hashes {
 		k := ks.waiting[hash]
-		seq, waits := first[hash]
+		row, waits := first[hash]
+		// The claim of an ordered message does not tell whether the earlier row waits for a retry or in a line.
+		if row.Line != "" && k.line == retryLineOf(hash) {
+			k.line = row.Line
+		}
 		// The line has progressed if the key's first row of the last read has left.
-		if !waits || k.first != 0 && seq != k.first {
+		if !waits || k.first != 0 && row.Seq != k.first {
 			ks.lastProgress[k.line] = now
 		}
-		k.first = seq
+		k.first = row.Seq
 		if !waits && !k.addedDuringRead {
 			ks.remove(hash, now)
 		}

@@ -6,11 +6,19 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 type firstRows = map[int64]int64
 
-func read(ks *waitingKeys, first firstRows) { ks.EndRead(ks.BeginRead(), first) }
+func read(ks *waitingKeys, first firstRows) {
+	rows := make(map[int64]stored.FirstRow, len(first))
+	for hash, seq := range first {
+		rows[hash] = stored.FirstRow{Seq: seq}
+	}
+	ks.EndRead(ks.BeginRead(nil), rows)
+}
 
 func stateOf(ks *waitingKeys, hash int64) keyState {
 	state, _ := ks.State(hash)
@@ -45,13 +53,28 @@ func TestKeys_JoinDuringARead(t *testing.T) {
 
 	ks := newWaitingKeys()
 	ks.Add(1, "a")
-	hashes := ks.BeginRead()
+	hashes := ks.BeginRead(nil)
 	ks.Add(1, "a")
 	ks.EndRead(hashes, nil)
 	require.False(t, ks.IsEmpty())
 
 	read(ks, nil)
 	require.True(t, ks.IsEmpty())
+}
+
+// After a restart, a process knows only that an ordered key has an earlier row. Once a read has found that
+// row in a throttled line, the next reads must omit the key.
+func TestKeys_LineOfAnOrderedKey(t *testing.T) {
+	t.Parallel()
+
+	ks := newWaitingKeys()
+	ks.Add(1, retryLineOf(1))
+	ks.Add(2, retryLineOf(2))
+	throttled := map[string]bool{"carrier": true}
+
+	ks.EndRead(ks.BeginRead(throttled), map[int64]stored.FirstRow{1: {Seq: 10, Line: "carrier"}, 2: {Seq: 20}})
+
+	require.Equal(t, []int64{2}, ks.BeginRead(throttled))
 }
 
 func TestKeys_Healthy(t *testing.T) {
@@ -104,7 +127,7 @@ func TestKeys_BeyondTheBound(t *testing.T) {
 	for hash := range int64(100_000) {
 		ks.Add(hash, "a")
 	}
-	require.Len(t, ks.BeginRead(), 10_000)
+	require.Len(t, ks.BeginRead(nil), 10_000)
 	require.Zero(t, stateOf(ks, 99_999))
 
 	read(ks, firstRows{1: 10})

@@ -81,6 +81,10 @@ func (l *line) beginTurn(limit int, now time.Time) stored.Turn {
 // noteChange records that a message has joined the line or has been released, so a turn may find one.
 func (l *line) noteChange() { l.emptyUntil, l.changedDuringTurn = time.Time{}, true }
 
+// isThrottled reports whether MaxConcurrent or MaxRate has rejected a message of the line. It then counts as
+// throttled until it is empty.
+func (l *line) isThrottled() bool { return l.slots != nil || l.quota != nil }
+
 func (l *line) awaitsInvitation() bool { return l.quota != nil && l.invited == 0 }
 
 func (l *line) needsTrial() bool { return l.isOpen || l.isUntested }

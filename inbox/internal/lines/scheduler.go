@@ -216,13 +216,25 @@ func (s *scheduler) NextTurnIn(longest time.Duration) time.Duration {
 	return longest
 }
 
-// IsHeld reports whether this process's breaker has paused the line, or throttles it with MaxConcurrent
-// or MaxRate. Once such a limit has rejected a message, the line counts as throttled until it is empty.
+// IsHeld reports whether this process's breaker has paused the line, or throttles it.
 func (s *scheduler) IsHeld(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[name]
-	return l != nil && (l.slots != nil || l.quota != nil || time.Now().Before(l.pausedUntil))
+	return l != nil && (l.isThrottled() || time.Now().Before(l.pausedUntil))
+}
+
+// Throttled returns the names of the lines that this process's breakers throttle.
+func (s *scheduler) Throttled() map[string]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	names := make(map[string]bool)
+	for name, l := range s.byName {
+		if l.isThrottled() {
+			names[name] = true
+		}
+	}
+	return names
 }
 
 // MayHang reports whether the line's breaker is open after a timeout, so that its next trial may hang too.

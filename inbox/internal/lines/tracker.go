@@ -48,10 +48,13 @@ func (b *Tracker) HasLine(dependency *breaker.Breaker) bool { return b.scheduler
 // WatchKeys regularly reads the first row of each key that waits in a line, until ctx ends. If that row
 // has changed, the line is progressing, perhaps through the work of another process.
 //
+// Most reads omit the keys of throttled lines. Such a line can last for hours, and no delivery waits in memory
+// for its progress. Its keys are read only to forget those that have left.
+//
 // It ignores errors, because the next poll reports them. Without a successful read no line counts as
 // progressing, so no delivery waits in memory.
 func (b *Tracker) WatchKeys(ctx context.Context) {
-	for pace.Sleep(b.keys.ReadDelay(), ctx.Done()) {
+	for read := 1; pace.Sleep(b.keys.ReadDelay(), ctx.Done()); read++ {
 		for b.keys.IsEmpty() {
 			select {
 			case <-b.keys.Added():
@@ -59,7 +62,14 @@ func (b *Tracker) WatchKeys(ctx context.Context) {
 				return
 			}
 		}
-		hashes := b.keys.BeginRead()
+		var omitted map[string]bool
+		if read%throttledReadEvery != 0 {
+			omitted = b.scheduler.Throttled()
+		}
+		hashes := b.keys.BeginRead(omitted)
+		if len(hashes) == 0 {
+			continue
+		}
 		if first, err := b.cfg.Rows.FirstRows(ctx, b.cfg.DB, hashes, b.cfg.Ordered()); err == nil {
 			b.keys.EndRead(hashes, first)
 		}

@@ -60,22 +60,29 @@ func (t *Table) QueueAnyInLine(b *pgx.Batch, keys, seqs []int64, found *bool) {
 	setFound(b.Queue(t.sql("line_any"), t.consumer, keys, seqs), found)
 }
 
-// FirstRows returns the seq of the first row of each key that still waits in a line. If the messages
+// FirstRow is the first row of a key. Line is empty if the row is in none.
+type FirstRow struct {
+	Seq  int64
+	Line string
+}
+
+// FirstRows returns the first row of each key that still waits in a line. If the messages
 // are ordered, that includes the rows that were stored behind a line.
-func (t *Table) FirstRows(ctx context.Context, db DB, keys []int64, ordered bool) (map[int64]int64, error) {
+func (t *Table) FirstRows(ctx context.Context, db DB, keys []int64, ordered bool) (map[int64]FirstRow, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	query := t.sql("line_first")
 	if ordered {
 		query = t.sql("line_first_ordered")
 	}
-	first := make(map[int64]int64, len(keys))
+	first := make(map[int64]FirstRow, len(keys))
 	b := &pgx.Batch{}
 	b.Queue(t.sql("line_begin"))
 	b.Queue(query, t.consumer, keys).Query(func(rows pgx.Rows) error {
 		var key, seq int64
-		_, err := pgx.ForEachRow(rows, []any{&key, &seq}, func() error {
-			first[key] = seq
+		var line pgtype.Text
+		_, err := pgx.ForEachRow(rows, []any{&key, &seq, &line}, func() error {
+			first[key] = FirstRow{Seq: seq, Line: line.String}
 			return nil
 		})
 		return err

@@ -1,9 +1,9 @@
--- Returns, for each of the keys that has messages in a line, the seq of the first one.
+-- Returns, for each of the keys that has messages in a line, the seq and the line of the first one.
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
-SELECT k.hash, first.seq
+SELECT k.hash, first.seq, first.waits_for
 FROM unnest($2::bigint[]) AS k (hash)
 CROSS JOIN LATERAL (
-    SELECT seq
+    SELECT seq, waits_for
     FROM semel.inbox_messages
     WHERE consumer_id = $1
         AND key_hash = k.hash

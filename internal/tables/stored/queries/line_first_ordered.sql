@@ -1,11 +1,11 @@
--- Returns the seq of the first stored message of each key. It replaces line_first.sql for ordered messages,
--- which wait behind a line without being in it.
+-- Returns the seq and the line of the first stored message of each key. It replaces line_first.sql for ordered
+-- messages, which wait behind a line without being in it.
 -- A key that waits for an operator is left out.
 -- Locks: nothing. Index: inbox_messages_consumer_id_key_hash_seq_idx.
-SELECT k.hash, first.seq
+SELECT k.hash, first.seq, first.waits_for
 FROM unnest($2::bigint[]) AS k (hash)
 CROSS JOIN LATERAL (
-    SELECT seq, parked_at
+    SELECT seq, waits_for, parked_at
     FROM semel.inbox_messages
     WHERE consumer_id = $1
         AND key_hash = k.hash
