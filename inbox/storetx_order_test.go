@@ -101,6 +101,76 @@ func TestStoreTx_BehindABlockedKey(t *testing.T) {
 	require.Equal(t, want, s.seen(t))
 }
 
+// One replica is running a key, and another takes the key's next message, which StoreTx has left ready. That
+// replica's only worker must go on with other keys, and the message must run after its predecessor.
+func TestStoreTx_BehindARunningMessageOccupiesNoWorker(t *testing.T) {
+	t.Parallel()
+
+	for _, ordering := range []inbox.Ordering{inbox.Strict, inbox.ViaInbox} {
+		t.Run(ordering.String(), func(t *testing.T) {
+			t.Parallel()
+
+			b, release := setup(t), make(chan struct{})
+			s := b.sequence(t, func(*handler.Message) error { return nil })
+			cfg := inbox.Config{Ordering: ordering, Workers: 1, WorkAhead: 1, MaxBatch: 1, HandlerTimeout: time.Hour, LockTimeout: time.Hour}
+			running, idle := b.Inbox(t, stuckUntil(release, s.handle), cfg), b.InboxOn(t, b.PoolWith(t, nil), "shipping", s.handle, cfg)
+			b.storeAll(t, running, []*handler.Message{keyed("stuck", b.Schema)})
+			works(t, running)
+			finish := sync.OnceFunc(func() { close(release) })
+			defer finish()
+			testkit.Await(t, "the first handler", func() bool { return len(b.Events.Kinds(inbox.Claimed)) == 1 })
+
+			b.storeInOneTx(t, idle, []*handler.Message{keyed("next", b.Schema), keyed("other", b.Schema+"other")})
+			works(t, idle)
+
+			b.awaitCount(t, "sequence", 1)
+			finish()
+			b.awaitCount(t, "sequence", 3)
+			require.Equal(t, []string{"other", "stuck", "next"}, s.seen(t))
+		})
+	}
+}
+
+// A message has found no successor to make ready, but has not committed when another replica takes the key's next
+// message. That one must not wait behind a row that is gone: among many keys, the search would find it late.
+func TestStoreTx_BehindAMessageThatIsCommitting(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b, log, leaving, commit := setup(t), &testkit.Log{}, make(chan struct{}), make(chan struct{})
+	b.Exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, key_hash, ready_at)
+		SELECT $1, gen_random_uuid(), key * 900000000000000, ready_at
+		FROM unnest(ARRAY[now() + interval '1 day', NULL]) AS ready_at, generate_series(-5000, 4999) AS key
+		ORDER BY ready_at`, dedup.ConsumerID("shipping"))
+	s := b.sequence(t, func(*handler.Message) error { return nil })
+	cfg := inbox.Config{Ordering: inbox.Strict, Workers: 1, WorkAhead: 1, MaxBatch: 1, HandlerTimeout: time.Hour, LockTimeout: time.Hour, Logger: log.Logger(slog.LevelInfo)}
+	second := b.InboxOn(t, b.PoolWith(t, map[string]string{"application_name": b.Schema}), "shipping", s.handle, cfg)
+	cfg.Observer = inbox.ObserverFunc(func(_ context.Context, e inbox.Event) {
+		if e.Kind == inbox.Leaving && e.Message.ID == "first" {
+			close(leaving)
+			<-commit
+		}
+	})
+	first := b.Inbox(t, s.handle, cfg)
+	b.storeAll(t, first, []*handler.Message{keyed("first", b.Schema)})
+	works(t, first)
+	finish := sync.OnceFunc(func() { close(commit) })
+	defer finish()
+	<-leaving
+
+	b.storeInOneTx(t, second, []*handler.Message{keyed("next", b.Schema)})
+	works(t, second)
+	testkit.Await(t, "a message that waits for a lock or behind its key", func() bool {
+		return b.Count(t, `SELECT (SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event = 'advisory')
+			+ (SELECT count(*) FROM inbox_messages WHERE message_text = 'next' AND ready_at IS NULL)`, b.Schema) > 0
+	})
+	finish()
+
+	b.awaitCount(t, "sequence", 2)
+	require.Equal(t, []string{"first", "next"}, s.seen(t))
+	require.Empty(t, log.Lines("unblocked messages"))
+}
+
 // Two requests each store a message with a customer's new address, and then write that address. The
 // messages must run in the order of the writes, or the handler would end with the outdated address.
 func TestStoreTx_CallersKeepTheOrderOfTheirCommits(t *testing.T) {

@@ -15,12 +15,13 @@ func (r *Runner) queueClaimForm(b *pgx.Batch, it *Item, entry dedup.Entry, limit
 	form := dedupstore.Form{HasRow: it.Row != nil}
 	if it.Plan.Work == result.Handle {
 		form.RemovesRow, form.LocksKey, form.ChecksLine = it.removesRowAtClaim(), it.needsHandlerLock(), it.checksLine()
+		form.YieldsKey = form.LocksKey && form.HasRow && it.Ordered
 	}
 	claim := r.claims.QueueClaim(b, entry, form, limits)
 	if form.LocksKey {
 		claim.Arguments = append(claim.Arguments, r.handlerLock.number(it))
 	}
-	if form.ChecksLine { // [receiptReader] reads that column
+	if form.ChecksLine || form.YieldsKey { // [receiptReader] reads their column
 		claim.Arguments = append(claim.Arguments, stored.KeyHash(it.Message.Key), it.seq())
 	}
 }

@@ -14,6 +14,9 @@ import (
 // handlerLock keeps two handlers of one key from running at the same time, in any process. A transaction
 // takes this advisory lock just before its claim, so it holds no record or row while it waits.
 //
+// An ordered row does not wait for the lock if its key has an earlier row. It could not run anyway, and would
+// occupy a worker until the running handler ends. It returns behind that row instead.
+//
 // It is not the lock of [stored.Table.QueueLock], which orders the rows of a key. So a running handler does
 // not delay a caller that stores a message of its key.
 type handlerLock struct {

@@ -70,7 +70,11 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 	if rows.Next() {
 		// The first two columns are only results of set_config, see internal/tables/dedupstore/queries/claim_timed.sql.
 		targets := p.server.Targets(append(r.targets[:0], nil, nil, &p.xid, &p.stamp)...)
-		if len(rows.RawValues()) > len(targets) { // the claim has the further column of line.go
+		switch {
+		case len(rows.RawValues()) == len(targets): // only some forms of the claim have a further column
+		case p.Ordered:
+			targets = append(targets, &p.checks.lacksHandlerLock)
+		default:
 			targets = append(targets, &p.checks.line)
 		}
 		_ = rows.Scan(targets...) // rows.Err returns its error

@@ -3,7 +3,7 @@ package dedupstore
 import "strings"
 
 // Form selects a version of the claim. Its fields are the conditions of the template queries/claim_timed.sql.
-// Each of the last three adds work to the claim, which would otherwise need a statement of its own.
+// Each of the last four adds work to the claim, which would otherwise need a statement of its own.
 type Form struct {
 	// HasRow is set if the caller already holds the message, for a retry or a replay. Its id is in
 	// processed_messages, so the claim takes over that record if its outcome is stored or dead.
@@ -19,6 +19,11 @@ type Form struct {
 	// ChecksLine adds a last column, which names the line in which an earlier message of the same key waits.
 	// $10 is the hash of that key, and $11 the message's seq. It requires LocksKey.
 	ChecksLine bool
+
+	// YieldsKey keeps the claim from waiting for the handler lock if the key has an earlier row in the inbox. It adds
+	// a last column, which is true if the transaction lacks that lock, and so must not run the handler. $10 and $11
+	// are as above. It requires HasRow and LocksKey, and excludes the other fields.
+	YieldsKey bool
 }
 
 // expand returns the lines of the template that belong to f. A line --#if with a field's name begins a
@@ -27,7 +32,9 @@ type Form struct {
 //
 // Package text/template would keep the linker from dropping the unused methods of users' programs.
 func (f Form) expand(template string) string {
-	fields := map[string]bool{"HasRow": f.HasRow, "RemovesRow": f.RemovesRow, "LocksKey": f.LocksKey, "ChecksLine": f.ChecksLine}
+	fields := map[string]bool{
+		"HasRow": f.HasRow, "RemovesRow": f.RemovesRow, "LocksKey": f.LocksKey, "ChecksLine": f.ChecksLine, "YieldsKey": f.YieldsKey,
+	}
 	var sql strings.Builder
 	keeps := true
 	for line := range strings.Lines(template) {
@@ -50,7 +57,8 @@ func (f Form) expand(template string) string {
 
 // expandAll returns the statement of each valid form.
 func expandAll(template string) map[Form]string {
-	claims := map[Form]string{}
+	yielding := Form{HasRow: true, LocksKey: true, YieldsKey: true}
+	claims := map[Form]string{yielding: yielding.expand(template)}
 	for _, f := range []Form{{}, {HasRow: true}, {HasRow: true, RemovesRow: true}} {
 		claims[f] = f.expand(template)
 		f.LocksKey = true

@@ -42,6 +42,7 @@ func TestForm_FileShowsEveryClaim(t *testing.T) {
 			"a stored message whose row is removed, with a key, which follows a line",
 			dedupstore.Form{HasRow: true, RemovesRow: true, LocksKey: true, ChecksLine: true},
 		},
+		{"a stored message that keeps its place in its key", dedupstore.Form{HasRow: true, LocksKey: true, YieldsKey: true}},
 	}
 	var got strings.Builder
 	got.WriteString("-- The forms of the engine's claim, as they are sent. Each statement ends before its semicolon.\n" +

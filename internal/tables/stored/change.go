@@ -48,6 +48,9 @@ func (t *Table) Park(ctx context.Context, db DB, r *Row, letterID int64) (bool, 
 
 // QueuePutBehind queues the return of a row that was taken although its key has an earlier row. The row then
 // waits behind that one, and so do the key's next rows. It sets readied if the earlier row has left meanwhile.
+//
+// Without the key's lock, the earlier row could leave without readying this one. A handler's transaction holds
+// that lock only from the end of its handler to its commit.
 func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row, readied *bool) {
 	t.QueueLock(b, r.Key)
 	QueueWithIndexes(b, func() {

@@ -1,5 +1,5 @@
 --# The template of the engine's claim. Each condition is a field of Form, in form.go. No line that begins
---# with --# is sent. ../testdata/claims.sql shows the nine statements that result.
+--# with --# is sent. ../testdata/claims.sql shows the ten statements that result.
 --#if HasRow
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
@@ -24,7 +24,23 @@ SELECT $1::integer, $2::uuid, $3::bigint, $4::text, $5::smallint, $8::text
 WHERE CASE WHEN set_config('semel_saved.lock_timeout', current_setting('lock_timeout'), true) IS NOT NULL -- CASE fixes the order
 --#if LocksKey
 --# The transaction waits for the handler lock under the claim's own lock_timeout, which CASE sets first.
-    THEN CASE WHEN set_config('lock_timeout', $6, true) IS NOT NULL THEN pg_advisory_xact_lock($9::bigint) END END IS NOT NULL
+    THEN CASE WHEN set_config('lock_timeout', $6, true) IS NULL THEN NULL
+--#end
+--#if YieldsKey
+        WHEN pg_try_advisory_xact_lock($9::bigint) THEN true
+        WHEN ( -- the key has an earlier row, as in behind.sql
+            SELECT seq
+            FROM semel.inbox_messages
+            CROSS JOIN (SELECT generate_series(1, 1000)) AS repeated
+            WHERE consumer_id = $1
+                AND key_hash = $10
+                AND seq < $11
+            ORDER BY seq
+            LIMIT 1
+        ) IS NOT NULL THEN true
+--#end
+--#if LocksKey
+        ELSE pg_advisory_xact_lock($9::bigint) IS NOT NULL END END IS NOT NULL
 --#else
     THEN set_config('lock_timeout', $6, true) END IS NOT NULL
 --#end
@@ -49,6 +65,10 @@ RETURNING
     (date_part('epoch', processed_at) * 1e6)::bigint,
     /* states/server.sql */,
     current_setting('synchronous_standby_names') <> ''
+--#if YieldsKey
+--# A transaction that holds an advisory lock always gets it again.
+, NOT pg_try_advisory_xact_lock($9::bigint)
+--#end
 --#if ChecksLine
 --# This column is line_behind.sql of package stored. A test keeps the two equal.
 , (
