@@ -33,11 +33,18 @@ type CrowdedKey struct {
 	after int64
 }
 
-// advance records the rows that a poll has taken. No row up to safeSeq can still appear by a late commit.
+// advance records the rows that a poll has taken. Only a long writer can still commit a row up to safeSeq.
 func (k *CrowdedKey) advance(taken []*Row, maxBytes int, safeSeq int64) {
 	k.IsDrained = !FillsPoll(taken, k.Room, maxBytes)
 	if len(taken) > 0 {
 		k.after = min(taken[len(taken)-1].Seq, safeSeq)
+	}
+}
+
+// returnTo makes the next poll search the rows of long writers that have ended.
+func (k *CrowdedKey) returnTo(ended longWriters) {
+	for _, w := range ended {
+		k.after = min(k.after, w.seq)
 	}
 }
 

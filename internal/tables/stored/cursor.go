@@ -34,7 +34,7 @@ const (
 //
 // The floor must not move past a row that a poll has seen and not taken, or past one that has yet to commit.
 // Each writer gets its transaction id before it reads the clock. So the floor moves to a time only after all
-// transactions that had an id at that time have ended.
+// transactions that had an id at that time have ended, except long ones: see longwriter.go.
 //
 // If this process makes a row ready in the past, it lowers the floor. Another session can do the same
 // unnoticed, so a poll still reads from the start now and then.
@@ -44,12 +44,13 @@ type cursor struct {
 	server durable.Server
 
 	// safeUntil is the time up to which the floor may move: all transactions that were writing at that
-	// time have ended. The time of candidate becomes safeUntil when its transactions have ended too.
-	safeUntil time.Time
-	candidate writers
+	// time have ended, or are in longWriters. The time of candidate becomes safeUntil when that holds for it too.
+	safeUntil   time.Time
+	candidate   writers
+	longWriters longWriters
 
 	// highestSeq is that of all rows that polls have taken. safeSeq is what it was at safeUntil. A writer also
-	// gets its transaction id before it draws a seq, so no row up to safeSeq has yet to commit.
+	// gets its transaction id before it draws a seq, so only long writers can still commit a row up to safeSeq.
 	highestSeq, safeSeq int64
 
 	// nextFullRead is the local time of the next read from the start of the index, and fullReadDelay the
@@ -80,6 +81,10 @@ type poll struct {
 
 	writers writers
 	server  durable.Server
+
+	// open is zero unless [cursor.watchesWriters]. ended has the long writers that are missing from it.
+	open  openWriters
+	ended longWriters
 
 	// taken counts the rows that it took, and entries the index entries that it read.
 	taken   int
@@ -127,6 +132,8 @@ func (c *cursor) end(p *poll, now time.Time) (valid bool) {
 	}
 	c.floor, c.lastPollTookRows = c.safeUntil, p.taken > 0
 	c.lower(p.earliestLeft)
+	c.returnToEndedWriters(p)
+	c.passLongWriters(p)
 	if p.isFromStart() {
 		c.fullReadDelay = 0
 		if p.entries > maxCheapEntries {

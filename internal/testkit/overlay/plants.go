@@ -31,7 +31,7 @@ func plants() map[string]Plant {
 		"settle-unhandled": {{"inbox/engine.go", "m.delivery.Returned(err)", "m.delivery.Settled()"}},
 		"not-lowest-seq": {
 			{"internal/tables/stored/queries/take.sql", "AND i.ready_at <= now()", "AND (i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
-			{"internal/tables/stored/queries/take.sql", "i.ready_at >= $6::timestamptz", "$6::timestamptz IS NOT NULL"},
+			{"internal/tables/stored/queries/take.sql", "i.ready_at >= least(", "coalesce(i.ready_at, 'infinity') >= least("},
 			{"internal/postgres/sqlfiles/states/messages_leased.sql", "i.seq, i.message_id", "0::bigint, i.message_id"}, // hides the predecessors
 		},
 		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "return stored.UnstoredSeq", "return -stored.UnstoredSeq"}},

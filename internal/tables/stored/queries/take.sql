@@ -2,7 +2,8 @@
 -- and $9. A row whose lease has expired, and that has never failed, is left to its owner for a further $10.
 --
 -- The scan begins at the floor $6: see cursor.go. A floor is valid on one server only. So if $7 is set, the
--- server's start time and table identity must be $7 and $8.
+-- server's start time and table identity must be $7 and $8. If one of the long writers $12 has ended, the scan
+-- begins at its time in $13: see longwriter.go.
 --
 -- It passes over the rows of the crowded keys $11: see crowded.go. CASE hides those keys from the planner,
 -- which might otherwise leave the index.
@@ -16,7 +17,11 @@ WITH due AS MATERIALIZED (
     FROM semel.inbox_messages AS i
     WHERE i.consumer_id = $1
         AND i.ready_at <= now()
-        AND i.ready_at >= $6::timestamptz
+        AND i.ready_at >= least($6::timestamptz, (
+            SELECT min(w.start)
+            FROM unnest($12::bigint[], $13::timestamptz[]) AS w (id, start)
+            WHERE pg_visible_in_snapshot(w.id::text::xid8, pg_current_snapshot())
+        ))
         AND CASE
             WHEN i.key_hash = ANY ($11::bigint[]) THEN false
             WHEN i.lease_owner IS NOT NULL AND i.attempts <= 0 THEN i.ready_at <= now() - $10::interval
