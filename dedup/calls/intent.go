@@ -18,6 +18,10 @@ func (l *Ledger) acquire(ctx context.Context, t *try) error {
 	l.trace(ctx, BeforeIntent, t.call)
 	f, err := l.take(ctx, t)
 	if err != nil {
+		if t.mayHaveLeftIntent(err) {
+			// The release matches only a new row of this try, and so leaves an earlier intent alone.
+			t.held, t.epoch, t.before = true, 1, rowState{state: callstore.Ready}
+		}
 		return err
 	}
 	t.load(f)
@@ -31,6 +35,13 @@ func (l *Ledger) acquire(ctx context.Context, t *try) error {
 		t.outcome = t.notSent(err)
 	}
 	return err
+}
+
+// mayHaveLeftIntent reports whether the statement take may have committed an intent although it has failed with err,
+// and no idempotency key would let the next try send the call.
+func (t *try) mayHaveLeftIntent(err error) bool {
+	lostReply := !t.began.IsZero() && (sqlstate.IsOutage(err) || sqlstate.IsUnanswered(err))
+	return lostReply && t.intendsAtOnce() && !t.opts.reliesOnKey()
 }
 
 func (t *try) load(f found) {

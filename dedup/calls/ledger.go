@@ -38,7 +38,8 @@ type Config struct {
 	Lease time.Duration
 
 	// Grace is how long after its timeout a request may still be in transit or
-	// running at the provider. Defaults to 5 s.
+	// running at the provider. If the database fails after a call, the ledger also retries
+	// recording the outcome for this time. Defaults to 5 s.
 	Grace time.Duration
 
 	// MaxResult is the maximum size of a result, in bytes. A call with a larger

@@ -44,7 +44,7 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 		reason = nil
 	}
 	t.held = false
-	ours, err := l.release(ctx, t, s, reason)
+	ours, err := l.releaseWithRetries(ctx, t, s, reason)
 	isLeftOut := errors.Is(e.err, errNotNeeded)
 	switch {
 	case err != nil && (e.state == callstore.Unknown || isLeftOut):
@@ -65,7 +65,32 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 // releaseIfHeld releases the lease after a panic or an early error.
 func (l *Ledger) releaseIfHeld(ctx context.Context, t *try) {
 	if t.held {
-		_, _ = l.release(ctx, t, t.row(), nil) // on failure the lease expires
+		_, _ = l.releaseWithRetries(ctx, t, t.row(), nil) // on failure the lease expires
+	}
+}
+
+// releaseWithRetries is [Ledger.release]. If s says that the call has had no effect, it retries for [Config.Grace],
+// because the row would otherwise keep its intent, and the outcome would be unknown.
+func (l *Ledger) releaseWithRetries(ctx context.Context, t *try, s rowState, cause error) (ours bool, err error) {
+	if s.state != callstore.Ready && s.state != callstore.Failed {
+		return l.release(ctx, t, s, cause)
+	}
+	err = l.retryForGrace(func(bool) error {
+		ours, err = l.release(ctx, t, s, cause)
+		return err
+	})
+	return ours, err
+}
+
+// retryForGrace calls write until it succeeds, or [Config.Grace] has passed. If isLast is set, no retry follows.
+func (l *Ledger) retryForGrace(write func(isLast bool) error) error {
+	delays := jitter.New(50*time.Millisecond, time.Second)
+	for began := time.Now(); ; {
+		err := write(time.Since(began) > l.cfg.Grace)
+		if err == nil || time.Since(began) > l.cfg.Grace {
+			return err
+		}
+		time.Sleep(delays.NextBackOff())
 	}
 }
 
@@ -90,20 +115,17 @@ func (l *Ledger) done(ctx context.Context, t *try) ([]byte, error) {
 // storeResult encodes and writes the result. It retries for [Config.Grace],
 // because the outcome of the call is unknown without this record.
 func (l *Ledger) storeResult(ctx context.Context, t *try) (s stored, written bool, err error) {
-	delays := jitter.New(50*time.Millisecond, time.Second)
-	for began := time.Now(); ; {
-		s, err = l.encodeOrDrop(ctx, t, time.Since(began) > l.cfg.Grace)
+	err = l.retryForGrace(func(isLast bool) error {
+		s, err = l.encodeOrDrop(ctx, t, isLast)
 		if err == nil {
 			written, err = l.finish(ctx, t, s)
 		}
 		if err == nil && written {
 			err = l.awaitStandby(context.WithoutCancel(ctx), t)
 		}
-		if err == nil || time.Since(began) > l.cfg.Grace {
-			return s, written, err
-		}
-		time.Sleep(delays.NextBackOff())
-	}
+		return err
+	})
+	return s, written, err
 }
 
 // encodeOrDrop returns the stored form of the result, and drops a result that the codec cannot encode.
