@@ -13,7 +13,7 @@ var ErrOpen = errors.New("the circuit breaker is open")
 // ErrBudget is wrapped by the error of a retry that the [Budget] had no token for.
 var ErrBudget = errors.New("retry budget exhausted")
 
-// ErrRefused is wrapped by [Breaker.Cause] when the dependency repeatedly
+// ErrRefused is wrapped by [Breaker.Cause] when the dependency, or its login, repeatedly
 // refused the credentials. An operator must check them.
 var ErrRefused = errors.New("credentials refused")
 

@@ -17,11 +17,11 @@ import (
 // dependency holds the state for one result of [Config.Name], by default a host: its breaker, its retry
 // budget, its rate limit, its token, and the slots that enforce [Config.MaxConcurrent].
 type dependency struct {
-	breaker *breaker.Breaker
-	budget  *breaker.Budget
-	limit   *rateLimit
-	slots   *slots
-	session session
+	breaker  *breaker.Breaker
+	budget   *breaker.Budget
+	limit    *rateLimit
+	slots    *slots
+	sessions sessions
 
 	// asking is held by the one sleeping request that asks for a turn of [Config.MaxRate]. The others queue here.
 	asking chan struct{}
@@ -92,18 +92,26 @@ func (bs *breakers) evictOne() bool {
 
 // isAtRest reports whether d restricts no request now, so that a new dependency could replace it.
 func (d *dependency) isAtRest() bool {
-	return d.breaker.State() == breaker.Closed && !d.limit.isActive() && !d.slots.isInUse()
+	return d.breaker.State() == breaker.Closed && !d.limit.isActive() && !d.slots.isInUse() && d.sessions.areAtRest()
+}
+
+// awaitsCredentials reports whether refused credentials have opened the breaker, and it has not closed since.
+func (d *dependency) awaitsCredentials() bool {
+	return d.breaker.State() != breaker.Closed && errors.Is(d.breaker.Cause(), breaker.ErrRefused)
 }
 
 func (bs *breakers) newDependency(name string) *dependency {
 	d := &dependency{
 		asking: make(chan struct{}, 1),
 		budget: breaker.NewBudget(bs.cfg.Budget),
-		limit:  &rateLimit{longest: bs.cfg.RateLimitWait, logger: bs.cfg.Logger.With(slog.String("breaker", name))},
+		limit:  bs.cfg.newRateLimit(name),
 	}
 	cfg := bs.cfg.Breaker
 	also := cfg.OnChange
 	cfg.OnChange = func(from, to breaker.State) {
+		if to == breaker.Open && d.awaitsCredentials() { // some providers refuse a revoked token with 403
+			d.sessions.dropTokens()
+		}
 		bs.log(d.breaker, from, to)
 		if also != nil {
 			also(from, to)

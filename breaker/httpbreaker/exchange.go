@@ -24,6 +24,10 @@ type exchange struct {
 	caller, outgoing *http.Request
 	login            *login
 
+	// tokenUse is zero unless the request has been sent with a token. after is zero unless it is the resend after a 401.
+	tokenUse tokenUse
+	after    refusal
+
 	effect       request.Effect
 	asksForToken bool
 
@@ -86,6 +90,9 @@ func (x *exchange) begin(timeout time.Duration) *http.Request {
 	c := request.CallOf(traced)
 	if c != nil && (x.login != nil || x.effect == request.Harmless) {
 		traced, x.forget = c.Watch(traced, x.effect)
+	}
+	if x.login != nil {
+		x.tokenUse = x.login.use()
 	}
 	out := x.outgoing.WithContext(traced)
 	if out.Body != nil && out.Body != http.NoBody && out.GetBody == nil {
@@ -150,14 +157,28 @@ func (x *exchange) fail(err error, invalid bool) error {
 	return x.recordError(e)
 }
 
-// discard ends an exchange whose token the host has refused. The host has done nothing, so the request
-// counts neither for the breaker nor for the ledger.
-func (x *exchange) discard(resp *http.Response) {
+func (x *exchange) isResend() bool { return x.after.login != nil }
+
+// mayHaveStaleToken reports whether a new token could change a 401. A resend has had that chance. So has the trial
+// after refused credentials, because the token was dropped when the breaker opened.
+func (x *exchange) mayHaveStaleToken() bool {
+	return x.login != nil && !x.isResend() && !x.awaitsCredentials()
+}
+
+// discard ends an exchange whose token the host has refused. The host has done nothing, so the request does not
+// count for the ledger. The breaker judges the resend instead. If there can be none, it counts the refusal of a token
+// that has never worked, or else no refusal could open it.
+func (x *exchange) discard(resp *http.Response) refusal {
 	x.returned = true
+	defer x.stop()
+	r, hasWorked := x.login.refuse()
 	excerpt(resp.Body)
-	x.session.forget(x.login)
-	x.call.Withdraw()
-	x.stop()
+	if hasWorked || canRewind(x.caller) {
+		x.call.Withdraw()
+	} else {
+		_ = x.call.Done(x.caller.Context(), breaker.Refused(statusError(resp)))
+	}
+	return r
 }
 
 // answer classifies the status and wraps the body, which finishes the exchange.
@@ -184,6 +205,12 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 
 	case isFailure(status):
 		x.failed = x.countFailure(ctx, resp)
+
+	case isRefusal(status) && x.after.isCleared() && !x.call.Trial():
+		// The credentials work for other requests. Resends wait together, so they would open the breaker by
+		// being refused in a row.
+		x.refused = true
+		x.call.Withdraw()
 
 	case isRefusal(status):
 		x.refused = true

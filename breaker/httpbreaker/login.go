@@ -5,15 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
@@ -27,13 +26,18 @@ type Token interface {
 	SetAuthHeader(req *http.Request)
 }
 
-// loginTimeout bounds [Config.Login], unless RequestTimeout is longer.
-const loginTimeout = 10 * time.Second
+const (
+	// loginTimeout bounds [Config.Login], unless RequestTimeout is longer.
+	loginTimeout = 10 * time.Second
+
+	// maxLoginDelay caps the Retry-After of a failed login, as a breaker does for its trials.
+	maxLoginDelay = 5 * time.Minute
+)
 
 var (
-	errNoToken    = errors.New("Config.Login has returned no token, or has panicked")
-	errSlowLogin  = fmt.Errorf("log in: %w", errTimeout)
-	errStaleToken = errors.New("the host has refused the token, and the request has no GetBody for a resend")
+	errNoToken   = errors.New("Config.Login has returned no token, or has panicked")
+	errSlowLogin = fmt.Errorf("log in: %w", errTimeout)
+	errNoResend  = errors.New("the host has refused the token, and the request has no GetBody for a resend")
 )
 
 // tokenOrigins returns the schemes and hosts that get the token. It panics if the settings contradict each other.
@@ -61,90 +65,86 @@ func (t *Transport) needsToken(req *http.Request) bool {
 	return len(t.tokenOrigins) > 0 && req.URL != nil && slices.Contains(t.tokenOrigins, originOf(req))
 }
 
-// session holds the latest login of one name. It is safe for concurrent use.
-type session struct{ latest atomic.Pointer[login] }
-
-// login is one run of [Config.Login]. token and err are set before done is closed.
+// login is one run of [Config.Login].
 type login struct {
+	session *session
+
+	// The fields from token to nextAt are set before done is closed.
 	done  chan struct{}
 	token Token
 	err   error
+
+	// isLimited reports that err is a rate limit, and no failure.
+	isLimited bool
+
+	// nextAt is the earliest start of the next login.
+	nextAt time.Time
+
+	// The session's mu guards the fields below. refusals counts the 401s to the token, except those to a
+	// resend. A request that began after the first cleared of them has succeeded.
+	refusals, cleared int
+	hasWorked         bool
 }
 
 // loginKey marks the context of [Config.Login]. Its value is the transport.
 type loginKey struct{}
 
-// logIn returns a login that has succeeded. A failure counts for the breaker, and an open breaker allows no login.
-func (t *Transport) logIn(req *http.Request, d *dependency, name string) (*login, error) {
-	ctx, s := req.Context(), &d.session
-	if d.breaker.Name() != name { // the names beyond MaxBreakers must not share a token
-		s = &session{}
-	}
+// logIn returns a login that has succeeded. For a resend, after is the refusal of the first request. A failure counts
+// for the breaker, and an open breaker allows no login.
+func (t *Transport) logIn(req *http.Request, d *dependency, name string, after refusal) (*login, error) {
+	ctx := req.Context()
 	if wait := d.breaker.RetryIn(); wait > 0 || d.isTrialReserved(ctx) {
 		return nil, &breaker.OpenError{Breaker: d.breaker, RetryIn: wait}
 	}
-	l := s.current(t, name)
-	err := l.wait(ctx)
+	l, err := d.sessions.of(name, &t.cfg).await(ctx, t, after)
 	if err == nil {
 		return l, nil
+	}
+	unsent := &RequestError{Target: targetOf(req), Err: err, notSent: true}
+
+	// The message waits as after a 429, which is no rate limit for a trial either. The mark "harmless" keeps the
+	// ledger from taking this limit for the response to an earlier request of the call.
+	if wait, ok := errors.AsType[*loginWaitError](err); ok && d.breaker.State() == breaker.Closed {
+		limited := request.RateLimited(&breaker.FailureError{Breaker: d.breaker, Err: unsent})
+		return nil, request.MarkHarmless(handler.RetryAfter(max(wait.left, minWait), limited))
 	}
 	call, rejection := d.breaker.Start()
 	if rejection != nil {
 		return nil, rejection
 	}
-	return nil, d.conclude(ctx, call, &RequestError{Target: targetOf(req), Err: err, notSent: true})
+	return nil, d.conclude(ctx, call, unsent)
 }
-
-// current returns the login that is running or has a valid token, or else starts one.
-func (s *session) current(t *Transport, name string) *login {
-	for {
-		latest := s.latest.Load()
-		if latest != nil && (!latest.isDone() || latest.err == nil && latest.token.Valid()) {
-			return latest
-		}
-		next := &login{done: make(chan struct{}), err: errNoToken}
-		if s.latest.CompareAndSwap(latest, next) {
-			go next.run(t, strings.Clone(name))
-			return next
-		}
-	}
-}
-
-// forget drops l, unless a newer login has replaced it.
-func (s *session) forget(l *login) { s.latest.CompareAndSwap(l, nil) }
 
 // run has a context of its own. So the ledger sees none of its requests, and it can outlast the request that has
 // started it.
-func (l *login) run(t *Transport, name string) {
-	defer close(l.done)
-	defer func() { _ = recover() }() // l.err reports a panic, whose value may hold a secret
+func (l *login) run(t *Transport) {
+	delay := loginGap
+	defer func() {
+		_ = recover() // l.err reports a panic, whose value may hold a secret
+		l.nextAt = time.Now().Add(delay)
+		l.session.finish(l)
+	}()
 	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), loginKey{}, t), max(t.cfg.RequestTimeout, loginTimeout))
 	defer cancel()
-	token, err := t.cfg.Login(ctx, name)
+	token, err := t.cfg.Login(ctx, l.session.name)
+
+	s := signalOfLogin(err)
+	if s.status != http.StatusTooManyRequests {
+		l.session.limit.endStreak()
+	} else if wait, isLimited := l.session.limit.note(ctx, s); isLimited {
+		l.isLimited, s.delay = true, wait
+	}
+	delay = max(delay, min(s.delay, maxLoginDelay))
 	switch {
 	case err != nil:
-		l.err = fmt.Errorf("log in: %s", safeReason(err))
+		l.err = loginError(err, s.status)
 	case token != nil:
 		l.token, l.err = token, nil
 	}
 }
 
-// safeReason describes the error of a login without its text, which may quote a token or the response.
-func safeReason(err error) string {
-	if status, ok := errors.AsType[*StatusError](err); ok {
-		return status.Error()
-	}
-	if network, ok := errors.AsType[*net.OpError](err); ok {
-		return network.Error()
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return errTimeout.Error()
-	}
-	for errors.Unwrap(err) != nil {
-		err = errors.Unwrap(err)
-	}
-	return fmt.Sprintf("Config.Login has returned a %T, whose text may hold a secret: log it there", err)
-}
+// isNew reports whether l, which has succeeded, is too young to be replaced.
+func (l *login) isNew() bool { return time.Now().Before(l.nextAt) }
 
 func (l *login) isDone() bool {
 	select {
@@ -155,15 +155,12 @@ func (l *login) isDone() bool {
 	}
 }
 
-// wait returns the error of l. It leaves most of the request's time to the request. A slower login goes on, and
-// serves later requests.
+// wait returns nil once l has ended. It leaves most of the request's time to the request. A slower login goes on,
+// and serves later requests.
 func (l *login) wait(ctx context.Context) error {
-	if l.isDone() {
-		return l.err
-	}
 	select {
 	case <-l.done:
-		return l.err
+		return nil
 	case <-time.After(longestSleep(ctx)):
 		return errSlowLogin
 	case <-ctx.Done():

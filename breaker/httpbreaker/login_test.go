@@ -152,16 +152,18 @@ func TestLogin_KeepsTheToken(t *testing.T) {
 func TestLogin_ResendsAfterA401(t *testing.T) {
 	t.Parallel()
 
-	g := &gatekeeper{revoked: "a.invalid#1"}
-	transport := g.transport(httpbreaker.Config{})
-	require.NoError(t, postTo(t.Context(), transport, "https://a.invalid", strings.NewReader(" x")))
+	synctest.Test(t, func(t *testing.T) {
+		g := &gatekeeper{revoked: "a.invalid#1"}
+		transport := g.transport(httpbreaker.Config{})
+		require.NoError(t, postTo(t.Context(), transport, "https://a.invalid", strings.NewReader(" x")))
 
-	g.revoked = "a.invalid#2"
-	err := postTo(t.Context(), transport, "https://a.invalid", io.LimitReader(strings.NewReader(" y"), 2))
-	require.True(t, request.IsNotSent(err), err)
-	require.NoError(t, postTo(t.Context(), transport, "https://a.invalid", strings.NewReader(" y")))
+		g.revoked = "a.invalid#2"
+		err := postTo(t.Context(), transport, "https://a.invalid", io.LimitReader(strings.NewReader(" y"), 2))
+		require.True(t, request.IsNotSent(err), err)
+		require.NoError(t, postTo(t.Context(), transport, "https://a.invalid", strings.NewReader(" y")))
 
-	require.Equal(t, []string{"a.invalid#1 x", "a.invalid#2 x", "a.invalid#2 y", "a.invalid#3 y"}, g.seen)
+		require.Equal(t, []string{"a.invalid#1 x", "a.invalid#2 x", "a.invalid#2 y", "a.invalid#3 y"}, g.seen)
+	})
 }
 
 // A login fails in some way. Nothing is sent, the error has no secret, and the open breaker allows no further login.

@@ -46,12 +46,17 @@ func sendOnce(req *http.Request) {
 	}
 }
 
+func hasBody(req *http.Request) bool { return req.Body != nil && req.Body != http.NoBody }
+
+// canRewind reports whether req can be sent a second time.
+func canRewind(req *http.Request) bool { return !hasBody(req) || req.GetBody != nil }
+
 // rewound returns a copy of a request that was sent, or nil if its body cannot be read again.
 func rewound(req *http.Request) *http.Request {
-	if req.Body == nil || req.Body == http.NoBody {
+	if !hasBody(req) {
 		return req
 	}
-	if req.GetBody == nil {
+	if !canRewind(req) {
 		return nil
 	}
 	body, err := req.GetBody()

@@ -13,21 +13,34 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.sendForLogin(req)
 	}
 	noteRedirect(req)
-	resp, err := t.send(req, false)
-	if !errors.Is(err, errStaleToken) {
+	resp, err := t.send(req, refusal{})
+	stale, isStale := errors.AsType[*staleTokenError](err)
+	if !isStale {
 		return resp, err
 	}
 	if again := rewound(req); again != nil {
-		return t.send(again, true)
+		return t.send(again, stale.refusal)
 	}
-	return nil, request.RecordError(req.Context(), &RequestError{Target: targetOf(req), Err: err, notSent: true})
+
+	// Only the caller can send the request again. Its next attempt must find a new token.
+	name := t.cfg.Name(req)
+	if _, err := t.logIn(req, t.breakers.forRequest(req.Context(), name), name, stale.refusal); err != nil {
+		return nil, request.RecordError(req.Context(), err)
+	}
+	return nil, request.RecordError(req.Context(), &RequestError{Target: targetOf(req), Err: errNoResend, notSent: true})
 }
 
-// send sends req once. Unless that is the resend, it returns errStaleToken after a 401 to a token of [Config.Login].
-func (t *Transport) send(req *http.Request, isResend bool) (*http.Response, error) {
+// staleTokenError is the result of [Transport.send] for a request that needs a resend. No caller of RoundTrip sees it.
+type staleTokenError struct{ refusal refusal }
+
+func (*staleTokenError) Error() string { return "the host has refused the token" }
+
+// send sends req once. For a resend, after is the refusal of the first request, and otherwise zero.
+func (t *Transport) send(req *http.Request, after refusal) (*http.Response, error) {
 	name := t.cfg.Name(req)
 	x := t.newExchange(req, name)
-	out := &request.Outbound{Slot: x.slot, Limit: x.dependency, Effect: x.effect, IsLater: isResend}
+	x.after = after
+	out := &request.Outbound{Slot: x.slot, Limit: x.dependency, Effect: x.effect, IsLater: x.isResend()}
 	if err := t.prepare(x, name, out); err != nil {
 		out.Withdraw()
 		x.slot.release()
@@ -39,15 +52,14 @@ func (t *Transport) send(req *http.Request, isResend bool) (*http.Response, erro
 	if err == nil && resp == nil {
 		err = errNoResponse
 	}
-	isStale := err == nil && resp.StatusCode == http.StatusUnauthorized && x.login != nil && !isResend
+	isStale := err == nil && resp.StatusCode == http.StatusUnauthorized && x.mayHaveStaleToken()
 	if x.forget != nil && (isStale || x.effect == request.Harmless) {
 		x.forget()
 	}
 	switch {
 	case isStale:
-		x.discard(resp)
 		out.Withdraw()
-		return nil, errStaleToken
+		return nil, &staleTokenError{x.discard(resp)}
 	case err != nil:
 		// An http.Transport validates a request before it asks for a connection. So an error before that
 		// point means an invalid request.
@@ -76,7 +88,7 @@ func (t *Transport) newExchange(req *http.Request, name string) *exchange {
 func (t *Transport) prepare(x *exchange, name string, out *request.Outbound) (err error) {
 	ctx := x.caller.Context()
 	if t.needsToken(x.caller) && !x.asksForToken {
-		x.login, err = t.logIn(x.caller, x.dependency, name)
+		x.login, err = t.logIn(x.caller, x.dependency, name, x.after)
 		if err != nil {
 			return err
 		}
@@ -110,6 +122,7 @@ func (t *Transport) receive(x *exchange, name string, resp *http.Response) (*htt
 	}
 	x.answer(resp, s, d.limit)
 	x.slot.noteAnswer()
+	x.tokenUse.noteStatus(s.status)
 	if c := request.CallOf(ctx); c != nil && x.limited {
 		c.NoteRateLimit(d) // tells the ledger of package dedup/calls which rate limit its call has met
 	}

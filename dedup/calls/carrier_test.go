@@ -1,6 +1,7 @@
 package calls_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,8 +49,8 @@ type carrier struct {
 	needsToken      bool
 	logins, revoked int
 
-	// failingLogins is how many further requests to the login get a 503.
-	failingLogins int
+	// failingLogins is how many further requests to the login get the status loginFailure, by default a 503.
+	failingLogins, loginFailure int
 
 	script    []int // the statuses of the next bookings
 	published int
@@ -103,7 +104,10 @@ func (c *carrier) serveLogin(w http.ResponseWriter) {
 	w.Header().Set("Connection", "close") // x/oauth2 uses the default client, whose connections no test can close
 	if c.failingLogins > 0 {
 		c.failingLogins--
-		http.Error(w, "no login for "+secret, http.StatusServiceUnavailable)
+		if c.loginFailure == http.StatusTooManyRequests {
+			w.Header().Set("Retry-After", "3") // longer than a request may sleep
+		}
+		http.Error(w, "no login for "+secret, cmp.Or(c.loginFailure, http.StatusServiceUnavailable))
 		return
 	}
 	c.logins++

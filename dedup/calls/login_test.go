@@ -5,15 +5,20 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/oauth2"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // loggedIn returns a transport that logs in to the carrier, which then demands a token.
@@ -38,13 +43,15 @@ func (c *carrier) requireNoSecret(t *testing.T) {
 // unknown, no message is a dead letter, and all workers share one login.
 func TestLogin_Incidents(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
-	down := func(c *carrier) { c.failingLogins = 10 }
+	down := func(c *carrier) { c.failingLogins = 2 }
 	revoke := func(c *carrier) { c.revoked = c.logins }
 	for name, tt := range map[string]struct {
 		rounds []func(*carrier)
 		logins int
 	}{
+		"Limited":        {[]func(*carrier){func(c *carrier) { c.failingLogins, c.loginFailure = 2, http.StatusTooManyRequests }}, 1},
 		"Down":           {[]func(*carrier){down}, 1},
 		"Revoked":        {[]func(*carrier){revoke, revoke}, 2},
 		"RevokedAndDown": {[]func(*carrier){revoke, func(c *carrier) { revoke(c); down(c) }}, 2},
@@ -76,6 +83,7 @@ func TestLogin_Incidents(t *testing.T) {
 // ordinary dead letter, whose stored response lacks the token.
 func TestLogin_RefusedForGood(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	c := newCarrier(t)
 	c.revoked = math.MaxInt
@@ -91,6 +99,7 @@ func TestLogin_RefusedForGood(t *testing.T) {
 // After a 401, the ledger judges the call by the resend alone.
 func TestLogin_AfterTheResend(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, tt := range map[string]struct {
 		o      calls.Options
@@ -116,22 +125,88 @@ func TestLogin_AfterTheResend(t *testing.T) {
 	}
 }
 
-// A call's second request gets a 401, and the login then fails. Its first write still counts, so it is not repeated.
+// A call's second request gets a 401, and the login then fails or limits its rate. The call's first write still counts,
+// so it is not repeated.
 func TestLogin_FailsAfterAWrite(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
+
+	for _, status := range []int{http.StatusServiceUnavailable, http.StatusTooManyRequests} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			t.Parallel()
+
+			c := newCarrier(t)
+			book := c.sender(c.loggedIn(t, httpbreaker.Config{}).Client(), "POST /book", false)
+			c.consume(t, c.booking(func(ctx context.Context, key string, p parcel) ([]byte, error) {
+				if _, err := book(ctx, key, p); err != nil {
+					return nil, err
+				}
+				c.with(func() { c.revoked, c.failingLogins, c.loginFailure = c.logins, math.MaxInt, status })
+				return book(ctx, key, parcel{"label"})
+			}, calls.Options{KeyTTL: calls.NoKeys, RateLimitMeansNotDone: true}), inbox.Config{})
+
+			require.Equal(t, tally{Letters: 1, Unknown: 1}, c.play(t, 1))
+			c.requireNoSecret(t)
+		})
+	}
+}
+
+// concerns returns the issues that semel check would report.
+func (c *carrier) concerns(t *testing.T) []health.Concern {
+	t.Helper()
+	return health.Judge(health.NewStore(c.Schema).Read(t.Context(), c.Pool))
+}
+
+// The client secret has expired, and semel check reported that no action was required. It now names the credentials
+// and the status. The messages wait, although they have few attempts, and continue with a new secret.
+func TestLogin_ExpiredSecret(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for way, status := range map[string]int{"Line": http.StatusBadRequest, "Gate": http.StatusUnauthorized} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+
+			c := newCarrier(t)
+			c.failingLogins, c.loginFailure = math.MaxInt, status
+			transport := c.loggedIn(t, httpbreaker.Config{})
+			cfg := inbox.Config{Gates: c.gatesIf(t, way == "Gate", transport), Retry: inbox.Retry{Attempts: 3}}
+			c.consume(t, c.booking(c.sender(transport.Client(), "POST /book", false), noKeys()), cfg)
+
+			c.publish(t, 1)
+
+			var found []health.Concern
+			testkit.AwaitEvery(t, "the outage", testkit.Timeout, 100*time.Millisecond, func() bool {
+				found = slices.DeleteFunc(c.concerns(t), func(c health.Concern) bool { return c.Kind != health.Rejected && c.Kind != health.Outage })
+				return len(found) > 0
+			})
+			require.Equal(t, health.Rejected, found[0].Kind)
+			require.Equal(t, health.NeedsPerson, found[0].Severity)
+			require.Contains(t, found[0].Error, fmt.Sprintf("%s: status %d", breaker.ErrRefused, status))
+
+			c.with(func() { c.failingLogins = 0 })
+			require.Equal(t, tally{Effects: 1}, c.await(t))
+			c.requireNoSecret(t)
+		})
+	}
+}
+
+// The login limits its rate, and a call has too little time to wait for it. Its message waits instead, on either
+// of two replicas, and uses no attempt.
+func TestLogin_WaitIsNoAttempt(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
 
 	c := newCarrier(t)
-	book := c.sender(c.loggedIn(t, httpbreaker.Config{}).Client(), "POST /book", false)
-	c.consume(t, c.booking(func(ctx context.Context, key string, p parcel) ([]byte, error) {
-		if _, err := book(ctx, key, p); err != nil {
-			return nil, err
-		}
-		c.with(func() { c.revoked, c.failingLogins = c.logins, 2 })
-		return book(ctx, key, parcel{"label"})
-	}, noKeys()), inbox.Config{})
+	c.failingLogins, c.loginFailure = 4, http.StatusTooManyRequests
+	var replicas []*inbox.Inbox
+	for _, transport := range []*httpbreaker.Transport{c.loggedIn(t, httpbreaker.Config{}), c.loggedIn(t, httpbreaker.Config{})} {
+		replicas = append(replicas, c.consume(t, c.booking(c.sender(transport.Client(), "POST /book", false), noKeys()), inbox.Config{}))
+	}
 
-	require.Equal(t, tally{Letters: 1, Unknown: 1}, c.play(t, 1))
-	c.requireNoSecret(t)
+	require.Equal(t, tally{Effects: 20}, c.play(t, 20))
+
+	require.Zero(t, replicas[0].Stats().FailedAttempts+replicas[1].Stats().FailedAttempts)
 }
 
 // A client fetches its own token inside the call, with or without the call's context, and the login is down. No
@@ -173,6 +248,7 @@ func TestDo_LoginInsideTheCallIsDown(t *testing.T) {
 // asked to admit that retry. That error says nothing about the first GET, so the call must not be repeated.
 func TestLogin_FailsAfterALostGET(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, way := range []string{"Login", "InsideTheCall"} {
 		t.Run(way, func(t *testing.T) {
@@ -184,7 +260,7 @@ func TestLogin_FailsAfterALostGET(t *testing.T) {
 				TokenHosts: []string{c.url},
 				Login: func(ctx context.Context, _ string) (httpbreaker.Token, error) {
 					_, err := c.credentials().Token(ctx)
-					return &oauth2.Token{}, err // is never valid, so each request logs in
+					return &oauth2.Token{}, err // is never valid, so it is used for only a second
 				},
 			})
 			send := c.sender(transport.Client(), "GET /book", false)
@@ -197,6 +273,7 @@ func TestLogin_FailsAfterALostGET(t *testing.T) {
 					_, err := c.credentials().Token(context.WithValue(ctx, oauth2.HTTPClient, transport.Client()))
 					return nil, err
 				}
+				time.Sleep(time.Second)
 				return send(ctx, key, p)
 			}, noKeys()), inbox.Config{})
 
@@ -226,6 +303,7 @@ func (b *retryingBase) RoundTrip(req *http.Request) (*http.Response, error) {
 // booking. So if the provider then refuses the resend, the call is unknown, and no replay gets a new key.
 func TestLogin_401AfterARetryOfTheBase(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	c := newCarrier(t)
 	c.script = []int{loseResponse, http.StatusUnprocessableEntity}

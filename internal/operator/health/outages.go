@@ -13,9 +13,9 @@ import (
 // An outage here is a [history.Pause]: a time in which a process waited, for example for the database or for a
 // dependency. It is open until it ends. A [Line] is the stored messages that wait for one circuit breaker.
 
-// rejection matches the HTTP status of rejected credentials in an error. The database has only the text of
-// an error, so no type or code can be checked.
-var rejection = regexp.MustCompile(`(?i)\b(401 Unauthorized|403 Forbidden|status( code)?:? 40[13])\b`)
+// rejection matches the HTTP status of rejected credentials in an error, or the text of breaker.ErrRefused. The
+// database has only the text of an error, so no type or code can be checked.
+var rejection = regexp.MustCompile(`(?i)\b(401 Unauthorized|403 Forbidden|status( code)?:? 40[13]|credentials refused)\b`)
 
 // IsRejection reports whether the text of an error says that credentials were rejected.
 func IsRejection(text string) bool { return rejection.MatchString(text) }
