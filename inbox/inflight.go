@@ -250,6 +250,7 @@ func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome
 	if outcome == 0 || m.CallersTx != nil { // the caller of StoreTx may still roll back
 		return
 	}
+	m.reportPace(ctx, outcome)
 	m.line.NoteOutcome(outcome, m.Plan.Place)
 	if !m.batched { // settleAndAnswerBatch has done it for the whole batch
 		m.in.journal.RemoveLeftoverMarks(ctx)

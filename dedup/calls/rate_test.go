@@ -19,10 +19,12 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // meter is a base transport that notes when each request begins.
@@ -166,6 +168,33 @@ func TestRate_LinesTakeOnlyInvitedMessages(t *testing.T) {
 
 	// The epoch counts the tries. The first one puts a message into the line.
 	require.Less(t, c.Count(t, `SELECT sum(epoch)::int FROM calls`), messages*5/2)
+}
+
+// A backlog has advanced at its rate for two hours, and semel check required action every night. It now does so only
+// after a day.
+func TestRate_LongBacklogRequiresNoAction(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	c := newCarrier(t)
+	client := c.transport(t, httpbreaker.Config{MaxRate: c.ledger.Rate(1, time.Second)}).Client()
+	c.consume(t, c.booking(c.sender(client, "POST /book", false), noKeys()), inbox.Config{})
+	c.publish(t, 100)
+	testkit.Await(t, "the backlog", func() bool {
+		return c.Count(t, `SELECT (SELECT count(*) FROM effects) + count(*) FROM inbox_messages WHERE waits_for IS NOT NULL`) == 100
+	})
+	age := func(d time.Duration) {
+		c.Exec(t, `UPDATE inbox_messages SET stored_at = stored_at - $1::interval, waits_since = waits_since - $1::interval`, d)
+	}
+	heldIs := func(severity health.Severity) bool {
+		return slices.ContainsFunc(c.concerns(t), func(c health.Concern) bool { return c.Kind == health.Held && c.Severity == severity })
+	}
+
+	age(2 * hour)
+	testkit.AwaitEvery(t, "a backlog that needs no action", testkit.Timeout, 200*time.Millisecond, func() bool { return heldIs(health.Recovering) })
+
+	age(22 * hour)
+	require.True(t, heldIs(health.NeedsPerson))
 }
 
 // A call's second request could never be sent in time. The message fails and says why, instead of repeating the first

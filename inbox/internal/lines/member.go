@@ -10,6 +10,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/stored"
 )
 
+// longWait is the wait from which operators need to know that a line advances. They are alerted after an hour.
+const longWait = 10 * time.Minute
+
 // Member answers the questions about lines for one message, whether or not it is in one. It implements
 // [request.Lines]. Set its exported fields and call [Member.Arrive] before the message runs. It is then
 // safe for concurrent use.
@@ -92,6 +95,18 @@ func (m *Member) NoteOutcome(outcome handler.Outcome, place *stored.Place) {
 		// memory for a shorter time.
 		m.Tracker.keys.NoteHandled(m.keyHash())
 	}
+}
+
+// HasWaitedForRate reports whether the message has waited long in a line that MaxRate holds back.
+func (m *Member) HasWaitedForRate() bool {
+	return m.Row != nil && m.Row.Line.Valid && max(m.Row.Age, m.Row.InLineFor) >= longWait && m.Tracker.scheduler.hasQuota(m.Row.Line.String)
+}
+
+func (s *scheduler) hasQuota(line string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.byName[line]
+	return l != nil && l.quota != nil
 }
 
 // join notes that the message is now stored in a line, and wakes the poller to plan the line's turn.

@@ -109,24 +109,39 @@ func (r *reading) readLines(ctx context.Context, c *Consumer) error {
 }
 
 // lines reports the messages that wait in lines to operators, as a [Concern] of the kind [Held]. That concern
-// needs a person if the longest wait has lasted for [heldAfter]. After a pause of the whole consumer that time
-// starts again, because no line moves during a pause.
+// needs a person if a line is overdue.
 func (j *judge) lines(c *Consumer) {
-	all := c.Lines.List
-	if len(all) == 0 {
-		return
-	}
-	lasts := j.hasLasted(latest(all[0].Since, c.resumedAt()), heldAfter)
-	rest := c.Lines
+	advancedAt, resumedAt := c.pacedLines(), c.resumedAt()
 
-	// If the consumer's outage has a line, the concern of that outage already names the lines with an open
-	// breaker. So they are left out here, unless the wait has lasted long enough to need a person.
-	if !lasts && c.Lines.Of(c.Outage()) != nil {
+	// No line moves during a pause of the whole consumer, so the time starts again after it.
+	isOverdue := func(l Line) bool {
+		since := latest(l.Since, resumedAt)
+		return j.hasLasted(latest(since, advancedAt[l.Breaker]), heldAfter) || j.hasLasted(since, pacedAfter)
+	}
+	first := slices.IndexFunc(c.Lines.List, isOverdue)
+	lasts, rest := first >= 0, c.Lines
+	switch {
+	case lasts:
+		// The concern names its first line. Any older ones are advancing, and need no person.
+		rest.List = rest.List[first:]
+	case c.Lines.Of(c.Outage()) != nil:
+		// The concern of the consumer's outage already names the lines with an open breaker.
 		_, rest = c.splitLines()
 	}
 	if len(rest.List) > 0 {
 		j.add(personIf(lasts), held(c, rest))
 	}
+}
+
+// pacedLines returns the time at which each long line has last advanced under its MaxRate, by its name.
+func (c *Consumer) pacedLines() map[string]time.Time {
+	advancedAt := map[string]time.Time{}
+	for _, a := range c.Alarms {
+		if a.Kind == activity.Paced {
+			advancedAt[a.Subject] = a.SeenAt
+		}
+	}
+	return advancedAt
 }
 
 // sharedBreaker reports messages that wait, in a line or in memory, for the one breaker that all further

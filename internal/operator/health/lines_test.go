@@ -28,6 +28,10 @@ func TestJudge_Lines(t *testing.T) {
 	}
 	// The table may hold alarms of a kind that an earlier release has recorded.
 	unknownKind := []health.Alarm{{Condition: activity.Condition{Kind: "held_in_memory"}, BeganAt: ago(9), SeenAt: ago(0)}}
+	advanced := func(name string, minutes float64) []health.Alarm {
+		return []health.Alarm{{Condition: activity.Condition{Kind: activity.Paced, Subject: name}, SeenAt: ago(minutes)}}
+	}
+	twoLines := health.Lines{List: append(line("a", 300).List, line("b", 60).List...)}
 	database := history.Pause{Cause: history.PauseDatabase, BeganAt: ago(6)}
 	const some = "running, some messages waiting"
 	tests := []struct {
@@ -38,10 +42,15 @@ func TestJudge_Lines(t *testing.T) {
 		{"Burst", consumer{Lines: line("a", 59)}, "[held]", some},
 		{"Lasts", consumer{Lines: line("a", 60)}, "[held!]", some},
 		{"AfterAPause", consumer{Lines: line("a", 90), Operator: consumerpause.State{ResumedAt: ago(9)}}, "[held]", some},
+		{"Advances", consumer{Lines: line("a", 23*60), Alarms: advanced("a", 59)}, "[held]", some},
+		{"AdvancesForADay", consumer{Lines: line("a", 24*60), Alarms: advanced("a", 0)}, "[held!]", some},
+		{"HasStopped", consumer{Lines: line("a", 300), Alarms: advanced("a", 60)}, "[held!]", some},
+		{"BesideOneThatAdvances", consumer{Lines: twoLines, Alarms: advanced("a", 0)}, "[held!]", some},
 		{"Shared", consumer{Lines: line("(others)", 0)}, "[shared_breaker! held]", some},
 		{"Open", consumer{Lines: line("a", 4), Outages: open(4, "")}, "[outage]", some},
 		{"StaysOpen", consumer{Lines: line("a", 5), Outages: open(5, "")}, "[outage!]", some},
 		{"Rejected", consumer{Lines: line("a", 1), Outages: open(1, "401 Unauthorized")}, "[rejected!]", some},
+		{"LoginRefused", consumer{Lines: line("a", 1), Outages: open(1, "log in: credentials refused: status 400")}, "[rejected!]", some},
 		{"BesideTheDatabase", consumer{Lines: line("a", 9), Outages: append(open(9, ""), database)}, "[outage!]", "waiting for the database"},
 		{"BesideAnUnknownType", consumer{Lines: line("a", 4), Outages: open(4, ""), Failures: health.Failures{PostponedSince: ago(4)}}, "[failing! outage]", "messages keep failing"},
 		{"AlarmOfAnUnknownKind", consumer{Alarms: unknownKind}, "[]", "running"},

@@ -58,6 +58,9 @@ const (
 	// needs no person. An open breaker is also an outage, and so is reported sooner.
 	heldAfter = time.Hour
 
+	// pacedAfter is how long a message may wait in a line that advances at its MaxRate. A nightly run can take hours.
+	pacedAfter = 24 * time.Hour
+
 	// forgottenAfter is how long an operator's pause may last.
 	forgottenAfter = time.Hour
 

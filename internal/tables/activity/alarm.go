@@ -26,6 +26,10 @@ const (
 	SourceRefused = "source_refused" // a service runs without a source that has refused its start
 	Full          = "full"           // a delivery waits in memory, because its key or the inbox has reached its limit
 	Standstill    = "standstill"     // all deliveries of a serial consumer wait behind one message
+
+	// Paced is no fault. It shows that a long backlog advances under its MaxRate, and so needs no person yet. Its
+	// subject is the name of the line.
+	Paced = "paced"
 )
 
 const (
@@ -165,6 +169,9 @@ func (as *alarms) take() []alarm {
 		}
 		rows = append(rows, row)
 		*s = streak{}
+		if c.Kind == Paced { // the number of accounts has no bound
+			delete(as.streaks, c)
+		}
 	}
 	as.unwritten = len(as.standing) > 0
 	return rows
