@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
 )
 
@@ -34,18 +33,5 @@ func TestAddress_Forms(t *testing.T) {
 	} {
 		_, err := (&kafkaconn.Flags{Brokers: broker}).Cluster()
 		require.Equal(t, valid, err == nil, broker)
-	}
-	for url, valid := range map[string]bool{
-		"amqp://": true, "amqps://u:p%2F@[::1]:5671/%2F?heartbeat=5": true, "amqp://u:p@ss@mq/a@b": true,
-		"amqp://u:/p@mq:5672": false, "amqp://u:1?p@mq/": false, "amqp://u:p@a,amqp://u:p@b": false,
-	} {
-		require.Equal(t, valid, !input.IsMisreadBrokerURL(url), url)
-	}
-	for url, valid := range map[string]bool{
-		"https://shop.example:8443/@ann/hook?mail=a@b.example&next=https://c/d": true,
-		"https://u:/p@shop.example/hook":                                        false,
-		"https://shop.example/hook # production":                                false,
-	} {
-		require.Equal(t, valid, !input.IsMisreadURL(url), url)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/misread"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
@@ -49,8 +50,8 @@ func (c *invocation) config() (config *pgxpool.Config, from string, err error) {
 		return nil, from, c.usage("read the connection string in %s: it is a JDBC URL: remove jdbc: and the parameters that only its driver knows", from)
 	}
 	config, err = pgxpool.ParseConfig(dsn)
-	if err != nil || input.IsMisreadDatabase(&config.ConnConfig.Config) { // omit err, which may quote a password
-		return nil, from, c.usage("read the connection string in %s: it is neither a URL such as postgres://user@localhost:5432/name nor key=value pairs that PostgreSQL knows"+input.EscapeAdvice, from)
+	if err != nil || misread.Database(&config.ConnConfig.Config) { // omit err, which may quote a password
+		return nil, from, c.usage("read the connection string in %s: it is neither a URL such as postgres://user@localhost:5432/name nor key=value pairs that PostgreSQL knows"+misread.Advice, from)
 	}
 	return config, from, nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/misread"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
 	"github.com/semel-go/semel/internal/operator/health"
@@ -147,8 +148,8 @@ func newManagement(url string) (*brokers.Management, error) {
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(nodes, input.IsMisreadBrokerURL) {
-		return nil, errors.New("expected the form http://user:password@host:15672" + input.EscapeAdvice)
+	if slices.ContainsFunc(nodes, misread.BrokerURL) {
+		return nil, errors.New("expected the form http://user:password@host:15672" + misread.Advice)
 	}
 	return brokers.NewManagement(nodes...)
 }

@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/misread"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/destinations"
 )
@@ -98,7 +98,7 @@ func parseDestination(text string) (_ relayhint.Identity, isValid bool) {
 	system, target, _ := strings.Cut(text, " ")
 	to := relayhint.Destination{System: system, Target: target}
 	u, err := url.Parse(target)
-	isURL := err == nil && u.Host != "" && !input.IsMisreadURL(target)
+	isURL := err == nil && u.Host != "" && !misread.URL(target)
 	switch {
 	case system == relayhint.HTTP && isURL:
 		to = relayhint.Endpoint(u)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/internal/misread"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -58,8 +59,8 @@ func httpTarget(c *invocation, f *httpFlags, cfg *outbox.RelayConfig) (*target, 
 	switch {
 	case endpoint == "":
 		return nil, c.usage("no endpoint: give -http or set $%s, for example https://shop.example.com/hook", webhookVariable)
-	case input.IsMisreadURL(endpoint):
-		return nil, c.usage("read the URL in %s: expected one URL such as https://shop.example.com/hook"+input.EscapeAdvice, from)
+	case misread.URL(endpoint):
+		return nil, c.usage("read the URL in %s: expected one URL such as https://shop.example.com/hook"+misread.Advice, from)
 	case len(secrets) == 0:
 		return nil, c.usage("no signing secret: set $%s to whsec_ and 24 to 64 random bytes in base64; the endpoint must know it too", webhookSecretVariable)
 	case timeout < time.Millisecond || timeout > cfg.Lease*2/5:

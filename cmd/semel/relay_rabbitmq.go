@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/misread"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
@@ -87,8 +88,8 @@ func amqpHosts(url string) (hosts []string, err error) {
 	}
 	for _, node := range nodes {
 		uri, err := amqp.ParseURI(node)
-		if err != nil || input.IsMisreadBrokerURL(node) { // the error holds the URL, and with it the password
-			return nil, errors.New("expected the form amqp://user:password@host:5672/vhost" + input.EscapeAdvice)
+		if err != nil || misread.BrokerURL(node) { // the error holds the URL, and with it the password
+			return nil, errors.New("expected the form amqp://user:password@host:5672/vhost" + misread.Advice)
 		}
 		hosts = append(hosts, uri.Host)
 	}

@@ -38,6 +38,8 @@ func TestSourceConfig_Invalid(t *testing.T) {
 	}{
 		{name: "NoURL", want: "URL must", change: func(c *jetstream.SourceConfig) { c.URL = "" }},
 		{name: "BrokenURL", want: "URL must", change: func(c *jetstream.SourceConfig) { c.URL += ",nats://user:secret%zz@nats.invalid" }},
+		{name: "SlashInPassword", want: "percent-encode", change: func(c *jetstream.SourceConfig) { c.URL = "nats://user:/secret@127.0.0.1:4222" }},
+		{name: "SlashInToken", want: "percent-encode", change: func(c *jetstream.SourceConfig) { c.URL = "secret/x@127.0.0.1" }},
 		{name: "NoStream", want: "SourceConfig.Stream", change: func(c *jetstream.SourceConfig) { c.Stream = "" }},
 		{name: "SubjectAsStream", want: "SourceConfig.Stream", change: func(c *jetstream.SourceConfig) { c.Stream = "orders.>" }},
 		{name: "LongConsumer", want: "SourceConfig.Consumer", change: func(c *jetstream.SourceConfig) { c.Consumer = strings.Repeat("c", 256) }},

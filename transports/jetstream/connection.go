@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/semel-go/semel/internal/misread"
 )
 
 const (
@@ -41,7 +43,7 @@ func newDialer(urls string, options []nats.Option) (dialer, error) {
 		server = strings.TrimSpace(server)
 		host := hostOf(server)
 		if host == "" {
-			return dialer{}, errors.New("URL must have the form nats://host:port, with commas between several servers")
+			return dialer{}, errors.New("URL must have the form nats://host:port, with commas between several servers" + misread.Advice)
 		}
 		o.Servers, hosts = append(o.Servers, server), append(hosts, host)
 	}
@@ -75,13 +77,14 @@ func (d dialer) accounts() (accounts []string) {
 	return accounts
 }
 
-// hostOf returns "" if server is no URL. It drops the parser's error, which would show a password.
+// hostOf returns "" if server is no URL, or if its host may be a part of a password.
+// It drops the parser's error, which would show that password.
 func hostOf(server string) string {
 	if !strings.Contains(server, "://") {
 		server = "nats://" + server
 	}
 	u, err := url.Parse(server)
-	if err != nil {
+	if err != nil || misread.BrokerURL(server) {
 		return ""
 	}
 	return u.Host

@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
+	"github.com/semel-go/semel/internal/misread"
 )
 
 // node is one address of the broker.
@@ -45,8 +46,8 @@ func parseNodes(list, vhost string) ([]node, error) {
 	nodes := make([]node, len(urls))
 	for i, url := range urls {
 		uri, err := amqp.ParseURI(url)
-		if err != nil {
-			return nil, errors.New("URL is not an AMQP URL: want amqp://user:password@host:port/vhost, reserved characters percent-encoded")
+		if err != nil || misread.BrokerURL(url) {
+			return nil, errors.New("URL is not an AMQP URL: want amqp://user:password@host:port/vhost" + misread.Advice + " or a virtual host")
 		}
 		address := net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))
 		nodes[i] = node{url: url, name: fmt.Sprintf("%s vhost %q", address, cmp.Or(vhost, uri.Vhost))}

@@ -131,7 +131,8 @@ func checkURL(queueURL string) error {
 // queueName returns "" if queueURL is not the URL of a queue.
 func queueName(queueURL string) string {
 	u, err := url.Parse(queueURL)
-	if err != nil || u.Host == "" {
+	// A queue's path never has an @. It would be the end of a password with a slash that is not escaped.
+	if err != nil || u.Host == "" || strings.Contains(u.Path, "@") {
 		return ""
 	}
 	_, name := path.Split(u.Path)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -141,11 +142,16 @@ func (q queue) send(ctx context.Context, entries []types.SendMessageBatchRequest
 }
 
 // withAddress names the queue's URL in the error of a request that got no answer, because the SDK does not.
+// It omits the login and the query, which may hold secrets.
 func (q queue) withAddress(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no response for %s: %w", q.url, err)
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return err
 	}
-	return err
+	u, parseErr := url.Parse(q.url)
+	if parseErr != nil {
+		return err
+	}
+	return fmt.Errorf("no response for %s://%s%s: %w", u.Scheme, u.Host, u.Path, err)
 }
 
 func seconds(d time.Duration) int32 { return int32(d / time.Second) }

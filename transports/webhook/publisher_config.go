@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/misread"
 	"github.com/semel-go/semel/internal/provider/httpconn"
 )
 
@@ -116,8 +117,8 @@ type address struct {
 // password.
 func parseAddress(text string, allowPlain bool) (address, error) {
 	u, err := url.Parse(text)
-	if err != nil || !isHTTPURL(u) {
-		return address{}, errors.New("URL must be like https://host/path")
+	if err != nil || !isHTTPURL(u) || misread.URL(text) {
+		return address{}, errors.New("URL must be like https://host/path" + misread.Advice)
 	}
 	if u.Scheme == "http" && !allowPlain && !isLoopback(u.Hostname()) {
 		return address{}, fmt.Errorf("URL uses %s without TLS, so events can be read and confirmations forged: use https, or explicitly allow plain HTTP", u.Hostname())

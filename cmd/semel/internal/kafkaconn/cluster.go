@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/internal/misread"
 )
 
 // BrokersVariable names the environment variable that replaces -kafka.
@@ -140,7 +141,7 @@ func (f *Flags) seed(broker string) (string, error) {
 	host = strings.TrimSuffix(host, "/")
 	needs, known := schemes[strings.ToLower(scheme)]
 	switch {
-	case !known || host == "" || !input.IsHost(host):
+	case !known || host == "" || misread.Host(host):
 		return "", errors.New("is not of the form host:9092; for credentials, use -kafka-login")
 	case needs.tls && !f.usesTLS():
 		return "", errors.New("asks for TLS: give -kafka-tls")

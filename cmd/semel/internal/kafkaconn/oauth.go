@@ -19,6 +19,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/internal/misread"
 )
 
 // With -kafka-login oauthbearer, the command gets an OAuth token from an HTTP endpoint, and logs in to the
@@ -85,7 +86,7 @@ func (e tokenEndpoint) check() error {
 	switch {
 	case e.url == "":
 		return errors.New("-kafka-login oauthbearer needs -kafka-oauth-url")
-	case err != nil || input.IsMisreadURL(e.url) || u.Hostname() == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || misread.URL(e.url) || u.Hostname() == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http":
 		return errors.New("-kafka-oauth-url must be like https://login.example.com/token, without credentials")
 	case u.Scheme == "http" && !isLoopback(u.Hostname()):
 		return errors.New("-kafka-oauth-url must use https: only a loopback address may receive the client secret without TLS")
