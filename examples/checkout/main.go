@@ -47,7 +47,7 @@ func run(ctx context.Context) error {
 		providerURL:   required("PROVIDER_URL"),
 		providerKey:   required("PROVIDER_KEY"),
 		webhookSecret: required("WEBHOOK_SECRET"),
-		brokers:       strings.Split(required("KAFKA_BROKERS"), ","),
+		brokers:       strings.Fields(strings.ReplaceAll(required("KAFKA_BROKERS"), ",", " ")),
 	})
 }
 

@@ -42,7 +42,7 @@ func TestReadme_Program(t *testing.T) {
 	).FirstErr())
 
 	cmd := command(t, database, buildProgram(t, readmeProgram(t)))
-	cmd.Env = append(cmd.Env, "KAFKA_BROKERS="+strings.Join(cluster.ListenAddrs(), ","))
+	cmd.Env = append(cmd.Env, "KAFKA_BROKERS="+strings.Join(cluster.ListenAddrs(), ", "))
 	cmd.Stderr = os.Stderr
 	require.NoError(t, cmd.Start())
 

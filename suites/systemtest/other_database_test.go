@@ -10,7 +10,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
@@ -204,6 +208,64 @@ func TestOtherDatabase_LookAlikesStart(t *testing.T) {
 
 		own.requireServed(t, fresh)
 	})
+}
+
+// A broker does not list the members of a group, so a source cannot tell whether the consumer of a former database
+// still runs. It skips only that check, and warns.
+func TestOtherDatabase_MembersAreUnknown(t *testing.T) {
+	t.Parallel()
+
+	withoutRequest := kversion.Stable()
+	withoutRequest.SetMaxKeyVersion(kmsg.DescribeGroups.Int16(), -1)
+	tests := []struct {
+		name     string
+		ofBroker []kfake.Opt
+		ofSource []kgo.Opt
+		answer   *kerr.Error
+	}{
+		{name: "BrokerLacksTheRequest", ofBroker: []kfake.Opt{kfake.MaxVersions(withoutRequest)}},
+		{name: "ClientLacksTheRequest", ofSource: []kgo.Opt{kgo.MaxVersions(withoutRequest)}},
+		{name: "BrokerDeclines", answer: kerr.UnsupportedVersion},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			services.Slow(t)
+
+			cluster, err := kfake.NewCluster(append(tt.ofBroker, kfake.NumBrokers(1))...)
+			require.NoError(t, err)
+			t.Cleanup(cluster.Close)
+			if tt.answer != nil {
+				cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Err: tt.answer, Count: -1})
+			}
+			g := groupOn(t, brokertest.TopicAddress{Brokers: cluster.ListenAddrs(), Name: "orders", Group: "shop"})
+			former, fresh := inboxkit.Setup(t), inboxkit.Setup(t)
+			old := g.startReplica(t, former, tt.ofSource...)
+			g.awaitCheckpoint(t)
+			old.stop()
+
+			r := g.startReplica(t, fresh, tt.ofSource...)
+
+			g.requireServed(t, fresh)
+			require.True(t, r.log.Has("WARN", "could not list the members"), r.log.String())
+		})
+	}
+}
+
+// A broker fails to list the members of a group for a while. The source waits for that list, and then refuses the copy.
+func TestOtherDatabase_MembersAreListedLate(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
+	require.NoError(t, err)
+	t.Cleanup(cluster.Close)
+	g := groupOn(t, brokertest.TopicAddress{Brokers: cluster.ListenAddrs(), Name: "orders", Group: "shop"})
+	g.startReplica(t, inboxkit.Setup(t))
+	g.awaitCheckpoint(t)
+	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Err: kerr.RequestTimedOut, Count: 3})
+
+	g.requireCopyRefused(t, inbox.Config{})
 }
 
 // joinSilently adds a member to the group that commits nothing.

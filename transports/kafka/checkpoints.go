@@ -27,6 +27,11 @@ const (
 	// refusedDelay is the least time between two saves while the brokers refuse access to the group. They
 	// log each refusal.
 	refusedDelay = 2 * time.Second
+
+	// renewInterval is the time after which the checkpoints of idle partitions are saved again. Their group has no
+	// members, so Kafka deletes each one after offsets.retention.minutes. That is a week by default, and
+	// a day before Kafka 2.0.
+	renewInterval = time.Hour
 )
 
 // checkpoints loads and saves the checkpoints. A checkpoint is the commit of a second group, which has

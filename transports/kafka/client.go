@@ -89,9 +89,9 @@ func resetMaySkip(client *kgo.Client) bool {
 	return !isOff && !isRewind && offset != kgo.NewOffset().AtStart()
 }
 
-// checkOptions rejects options that would break the source's guarantees.
+// checkOptions rejects an invalid seed, and options that would break the source's guarantees.
 func checkOptions(client *kgo.Client) error {
-	var errs []error
+	errs := []error{checkSeeds(seedBrokers(client))}
 	if client.OptValue(kgo.BlockRebalanceOnPoll) == true {
 		errs = append(errs, errors.New("kgo.BlockRebalanceOnPoll is set: remove it, the source synchronizes polls and rebalances"))
 	}

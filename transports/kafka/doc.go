@@ -97,7 +97,8 @@
 // A failover or a restore can remove commits from an inbox's database. To notice
 // that, the source writes each offset to that database before it commits it. It
 // also commits it to a second group, whose name is SourceConfig.Group followed by
-// ".semel". With ACLs, the client needs Read on both groups.
+// ".semel". With ACLs, the client needs Read on both groups. A running source repeats
+// the second commit every hour, so that it does not expire while the topic is idle.
 //
 // If the database is behind that group, all sources of the group stop delivering,
 // and keep their partitions. They rewind to the gap after semel recover -yes, or
@@ -201,6 +202,7 @@
 // (see Lost database commits) name the same consumer in another database, and a member reads one of those
 // topics. It first waits for one kgo.SessionTimeout, and starts once that member has left, or its own database
 // has offsets. It cannot recognise a copy of the other database, or a consumer that has not begun to read.
+// If the brokers do not support or allow DescribeGroups, the source skips this check, and warns.
 //
 // A running source checks the group's commits every 10 seconds, and warns
 // once for each other consumer named there. A consumer is named after it has

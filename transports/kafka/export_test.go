@@ -20,3 +20,6 @@ func (s *Source) SetCommitInterval(d time.Duration) { s.commitEvery = d }
 // SetWatchInterval sets the time between checks of topics and group. It must be
 // called before Run.
 func (s *Source) SetWatchInterval(d time.Duration) { s.watchEvery = d }
+
+// SetRenewInterval overrides renewInterval. It must be called before Run.
+func (s *Source) SetRenewInterval(d time.Duration) { s.renewEvery = d }

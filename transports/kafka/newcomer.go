@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 	"github.com/semel-go/semel/internal/control"
@@ -62,8 +65,13 @@ func (m *member) checkOtherDatabase(ctx context.Context, marks kadm.OffsetRespon
 			continue
 		}
 		isRead, err := m.hasMemberOn(ctx, topic)
-		if err != nil {
+		switch {
+		case err == nil:
+		case isTransient(err) && !m.lacksRequest(ctx, kmsg.DescribeGroups):
 			return fmt.Errorf("list the members of group %q: %w", m.source.config.Group, err)
+		default: // no retry would get the list, and the remaining checks do not need it
+			m.report.log(slog.LevelWarn, "could not list the members of the consumer group: a running consumer of another database would go unnoticed", err)
+			return nil
 		}
 		if isRead {
 			return fmt.Errorf("%w: consumer %q of another database is reading topic %q there, and each would get only a part of the records: "+
@@ -101,6 +109,16 @@ func (m *member) hasMemberOn(ctx context.Context, topic string) (bool, error) {
 	return slices.ContainsFunc(groups[name].Members, func(member kadm.ConsumerGroupMember) bool {
 		return slices.Contains(member.SubscribedTopics, topic)
 	}), nil
+}
+
+// lacksRequest reports whether the brokers, or the client's kgo.MaxVersions, certainly do not support a kind of
+// request. The client has no exported error for that, so its failure looks like an outage.
+func (m *member) lacksRequest(ctx context.Context, key kmsg.Key) bool {
+	if allowed, _ := m.client.OptValue(kgo.MaxVersions).(*kversion.Versions); allowed != nil && !allowed.HasKey(key.Int16()) {
+		return true
+	}
+	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, m.client)
+	return err == nil && resp.ErrorCode == 0 && !kversion.FromApiVersionsResponse(resp).HasKey(key.Int16())
 }
 
 // traces are the signs that the readers of one topic have left in Kafka.

@@ -50,6 +50,9 @@ type offsetWriter struct {
 
 	// syncedAt is the time of the last check of the database.
 	syncedAt time.Time
+
+	// renewedAt is when the checkpoints of idle partitions were last saved.
+	renewedAt time.Time
 }
 
 // writtenOffset is the offset writer's state of an assignment. The assignment's mutex guards it.
@@ -259,10 +262,15 @@ func (w *offsetWriter) writeOffsets(ctx context.Context) error {
 	}
 	w.syncedAt = time.Now()
 
-	// After a failed request for checkpoints, those of idle partitions may be outdated too.
+	// The checkpoints of idle partitions are saved too, before they expire. After a failed request they may also
+	// be outdated.
+	renews := time.Since(w.renewedAt) >= w.member.source.renewEvery || w.checkpoints.failure != nil
+	if renews {
+		w.renewedAt = time.Now()
+	}
 	written := make(map[lostcommits.Partition]lostcommits.Checkpoint)
 	for i, v := range verdicts {
-		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || w.checkpoints.failure != nil) {
+		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || renews) {
 			written[partitions[i].Partition] = v.Checkpoint
 		}
 	}

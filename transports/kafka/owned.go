@@ -49,10 +49,10 @@ func OpenPublisher(opts ...kgo.Opt) (*Publisher, error) {
 	return newPublisher(client, owned), nil
 }
 
-// checkProducerOptions rejects options that are unsafe, or that need calls which only the owner
+// checkProducerOptions rejects options that are invalid or unsafe, or that need calls which only the owner
 // of a client can make.
 func checkProducerOptions(client *kgo.Client) error {
-	var errs []error
+	errs := []error{checkSeeds(seedBrokers(client))}
 	if isUnsafe(client) {
 		errs = append(errs, ErrUnsafeClient)
 	}

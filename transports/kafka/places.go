@@ -39,8 +39,7 @@ func seedsOf(opts []kgo.Opt) []string {
 	if logins, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism); len(logins) > 0 {
 		return nil
 	}
-	seeds, _ := client.OptValue(kgo.SeedBrokers).([]string)
-	return seeds
+	return seedBrokers(client)
 }
 
 // claimTopics refuses a topic that another consumer of the same semel.Service reads in this group. Unlike

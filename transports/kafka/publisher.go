@@ -88,9 +88,8 @@ func NewPublisher(client *kgo.Client) *Publisher {
 
 // newPublisher reads the seeds and the default topic from the options of model.
 func newPublisher(model *kgo.Client, clients clients) *Publisher {
-	seeds, _ := model.OptValue(kgo.SeedBrokers).([]string)
 	topic, _ := model.OptValue(kgo.DefaultProduceTopic).(string)
-	return (&Publisher{seeds: seeds, clients: clients}).To(topic)
+	return (&Publisher{seeds: seedBrokers(model), clients: clients}).To(topic)
 }
 
 // To returns a publisher to topic, which shares the client of p.
@@ -111,6 +110,8 @@ func (p *Publisher) routed(target string, route func(*handler.Message) string) *
 	routed.described = relayhint.Describe(relayhint.KnownDestination{
 		Name:  relayhint.Destination{System: relayhint.Kafka, Addresses: p.seeds, Target: target},
 		Place: func(msg *handler.Message) string { return fmt.Sprintf("topic %q", route(msg)) },
+
+		Invalid: checkSeeds(p.seeds),
 	})
 	return &routed
 }

@@ -39,10 +39,11 @@ type Source struct {
 	// isAdmitted is set once a Run has passed [member.admit].
 	isAdmitted atomic.Bool
 
-	// recommitAfter, commitEvery and watchEvery are recommitDelay, commitInterval
-	// and watchInterval, except in tests.
+	// recommitAfter, commitEvery, renewEvery and watchEvery are recommitDelay, commitInterval,
+	// renewInterval and watchInterval, except in tests.
 	recommitAfter time.Duration
 	commitEvery   time.Duration
+	renewEvery    time.Duration
 	watchEvery    time.Duration
 
 	// loginPatience is the constant of that name, except in tests.
@@ -72,8 +73,8 @@ type Source struct {
 // With a shorter one, a single unresponsive connection can remove a healthy member from its group.
 //
 // The source overrides options for the group, topics, commits and rebalance
-// callbacks. It rejects automatic commits, BlockRebalanceOnPoll, ConsumeRegex
-// and resetting to the end. It ignores any other kgo.ConsumeResetOffset that could
+// callbacks. It rejects automatic commits, BlockRebalanceOnPoll, ConsumeRegex, resetting to the end,
+// and a seed broker with white space or a login. It ignores any other kgo.ConsumeResetOffset that could
 // skip records, such as a time, and warns. It obeys kgo.NoResetOffset and kgo.RewindOffset.
 func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 	config.Topics = slices.Clone(config.Topics)
@@ -88,6 +89,7 @@ func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 		opts:          opts,
 		recommitAfter: recommitDelay,
 		commitEvery:   commitInterval,
+		renewEvery:    renewInterval,
 		watchEvery:    watchInterval,
 		loginPatience: loginPatience,
 	}

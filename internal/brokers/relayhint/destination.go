@@ -1,6 +1,7 @@
 package relayhint
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -49,6 +50,15 @@ type KnownDestination struct {
 
 	// Path is the path of an endpoint's URL. It may be a secret, so it is neither recorded nor shown.
 	Path string
+
+	// Invalid is the error in the publisher's settings, for which a relay refuses to start. If it is set, the
+	// other fields may be empty.
+	Invalid error
+
+	// CheckTopology is nil unless the publisher declares a topology, such as exchanges. It makes the publisher
+	// connect, and waits until each of the broker's nodes has been tried, or ctx ends. It returns an error only
+	// while that topology conflicts with the broker's, and so never for an outage.
+	CheckTopology func(ctx context.Context) error
 }
 
 // Record returns k.Name as JSON. If k is nil, it returns "".
