@@ -10,7 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/outbox"
 )
 
 const (
@@ -20,8 +22,8 @@ const (
 	// slowCheck is the time after which [Service.Ready] suspects a busy pool.
 	slowCheck = 200 * time.Millisecond
 
-	// sourcePatience is how long [Service.Ready] waits for the start checks of the sources.
-	sourcePatience = 5 * time.Second
+	// sourcePatience is how long [Service.Ready] waits for the start checks of the sources and the publishers.
+	sourcePatience = control.StartPatience
 )
 
 var (
@@ -33,9 +35,9 @@ var (
 // down, and each part is ready. Only the database counts: a webhook is stored and an event is written
 // without brokers and gates. Ready returns an error if ctx ends before the database responds.
 //
-// A Kafka or RabbitMQ source may refuse its start, which ends Run. So Ready first waits for those checks, for
-// at most 5 s. It does not wait for a source in a wrapper. A later refusal stops only that source, and
-// semel check reports it.
+// A Kafka or RabbitMQ source may refuse its start, which ends Run. So may a relay whose publisher declares
+// exchanges on RabbitMQ. Ready first waits for those checks, for at most 5 s. It does not wait for a source in
+// a wrapper. A later refusal stops only that source or relay, and semel check reports it.
 //
 // With several schemas, it is enough that the parts of one schema are ready. Otherwise one locked schema
 // would make all processes unready, and take every tenant offline. Ready checks the schema that passed
@@ -91,7 +93,25 @@ func (s *Service) Ready(ctx context.Context) error {
 	}
 }
 
-// awaitsSources reports whether a source may be about to end the service. A late tenant's source cannot.
+// admitTopology returns an error if a broker refuses the declarations of a relay's publisher while
+// [Service.Ready] still waits. After that the service may be serving, so the relay only reports a conflict.
+func (r *run) admitTopology(ctx context.Context, t *tenant, relay *outbox.Relay) error {
+	admit := control.Of[control.Relay](relay).AdmitTopology
+	if admit == nil {
+		return nil
+	}
+	var deadline time.Time // Ready does not wait for a late tenant
+	if !t.isLate {
+		deadline = r.startedAt.Add(sourcePatience)
+	}
+	if err := admit(ctx, deadline); err != nil {
+		return err
+	}
+	t.unchecked.Add(-1)
+	return nil
+}
+
+// awaitsSources reports whether a source or a relay may be about to end the service. Those of a late tenant cannot.
 func (r *run) awaitsSources() bool {
 	isChecking := func(t *tenant) bool { return t.unchecked.Load() > 0 }
 	return time.Since(r.startedAt) < sourcePatience && slices.ContainsFunc(r.startedWith, isChecking)

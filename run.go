@@ -174,8 +174,13 @@ func (r *run) launch(tasks []func(context.Context) error) {
 	}
 	for i, relay := range r.relays {
 		name := fmt.Sprintf("relay of schema %q", r.cfg.Relays[i].Config.Schema)
-		started := r.tenants.of(r.cfg.Relays[i].Config.Schema).started
-		r.relaying.spawn(name, after(started, func(ctx context.Context) error { return r.retryInOutage(ctx, relay.Run) }))
+		t := r.tenants.of(r.cfg.Relays[i].Config.Schema)
+		r.relaying.spawn(name, after(t.started, func(ctx context.Context) error {
+			if err := r.admitTopology(ctx, t, relay); err != nil {
+				return err
+			}
+			return r.retryInOutage(ctx, relay.Run)
+		}))
 	}
 }
 

@@ -25,7 +25,7 @@ type tenant struct {
 	// started is closed when the parts may run.
 	started chan struct{}
 
-	// unchecked counts the sources that may still refuse their start.
+	// unchecked counts the sources and relays that may still refuse their start.
 	unchecked atomic.Int32
 
 	// isLate reports that the service has started without the tenant. It is set before started is closed.
@@ -49,6 +49,9 @@ func (s *Service) newTenants() (all tenants) {
 	for i, relay := range s.cfg.Relays {
 		t := all.of(relay.Config.Schema)
 		t.checks = append(t.checks, s.relays[i].Ready)
+		if control.Of[control.Relay](s.relays[i]).AdmitTopology != nil {
+			t.unchecked.Add(1)
+		}
 	}
 	return all
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/misread"
 	"github.com/semel-go/semel/internal/postgres/purgeloop"
 	"github.com/semel-go/semel/outbox/internal/relay"
 )
@@ -58,12 +59,16 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	// user has set Lease, so it is computed before the defaults are applied.
 	shortLease := cfg.shortLease(publisher)
 	cfg = cfg.withDefaultsFor(publisher)
-	if err := cfg.validate(pool.Config().MaxConns); err != nil {
+	if err := errors.Join(cfg.validate(pool.Config().MaxConns), misread.CheckPool(pool.Config().ConnString())); err != nil {
 		return nil, fmt.Errorf("create relay: %w", err)
 	}
 	r := &Relay{pool: pool, cfg: cfg, purges: purgeloop.Usual()}
 	r.inner = relay.New(pool, publisher, cfg.forInner(shortLease, r.purge))
-	r.controlled = control.NewHandle(control.Relay{EndAttempts: r.inner.EndAttempts})
+	controls := control.Relay{EndAttempts: r.inner.EndAttempts}
+	if r.inner.HasTopology() {
+		controls.AdmitTopology = r.inner.AdmitTopology
+	}
+	r.controlled = control.NewHandle(controls)
 	return r, nil
 }
 
@@ -78,7 +83,12 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // While the database or the broker is unavailable, Run logs that and waits,
 // which does not count as an attempt. It returns an error if it cannot start. That
 // happens if the tables are missing, inaccessible or of another version, or
-// were restored without their sequences. It also happens if the outbox has another destination.
+// were restored without their sequences. It also happens if the outbox has another destination, or
+// if one of Semel's publishers has invalid settings.
+//
+// If a publisher to RabbitMQ has a Declare, Run first waits up to 5 s for the broker, and returns an error if
+// an exchange or a queue exists in another form. A later conflict does not end Run: the relay reports an issue
+// that requires action, and resumes after the repair.
 //
 // With a synchronous standby, Run publishes only events that the standby has. After a
 // failover, a restore or a restart of the server, it reads the table again from its start.

@@ -13,6 +13,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// StartPatience is how long a start waits for a broker that may refuse it.
+const StartPatience = 5 * time.Second
+
 // Inbox holds the controls of an inbox.
 type Inbox struct {
 	// SharePermits makes each transaction of a handler take one of the permits, which all consumers
@@ -87,6 +90,10 @@ type Inbox struct {
 type Relay struct {
 	// EndAttempts cancels all attempts to publish, now and in the future.
 	EndAttempts func()
+
+	// AdmitTopology returns an error if the broker refuses the publisher's declarations before the deadline.
+	// Once it has passed, the relay's Run skips that check. It is nil if the publisher declares nothing.
+	AdmitTopology func(ctx context.Context, deadline time.Time) error
 
 	// APIs is like [Inbox.APIs]. Set it before the relay is used.
 	APIs *APIs

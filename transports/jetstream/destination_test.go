@@ -27,5 +27,9 @@ func TestPublisher_Destination(t *testing.T) {
 	require.EqualValues(t, "jetstream", routed.Identity())
 	require.EqualValues(t, "jetstream *", of(jetstream.PublisherConfig{URL: url, SubjectOf: outbox.AggregateType}).Identity())
 	require.Equal(t, `subject "paid"`, routed.Place(&handler.Message{Type: "paid"}))
-	require.Nil(t, of(jetstream.PublisherConfig{URL: url, Subject: "orders.*"}))
+	require.NoError(t, fixed.Invalid)
+
+	invalid := of(jetstream.PublisherConfig{URL: url, Subject: "orders.*"})
+	require.Empty(t, invalid.Identity())
+	require.ErrorContains(t, invalid.Invalid, "wildcard")
 }

@@ -53,17 +53,19 @@ type Publisher struct {
 type described = relayhint.Description
 
 // NewPublisher returns a publisher that connects with options, such as [nats.UserCredentials].
-// [Publisher.Publish] makes the connection, and reports an invalid config.
+// [Publisher.Publish] makes the connection, and reports an invalid config. A relay refuses to start with one.
 func NewPublisher(config PublisherConfig, options ...nats.Option) *Publisher {
 	d, err := newDialer(config.URL, options)
 	p := &Publisher{config: config, connection: newConnection(d), configErr: errors.Join(err, config.validate())}
-	if p.configErr == nil { // an outbox must not remember an invalid destination
-		target := cmp.Or(config.Subject, relayhint.TargetOf(config.SubjectOf))
-		p.described = relayhint.Describe(relayhint.KnownDestination{
-			Name:  relayhint.Destination{System: relayhint.JetStream, Addresses: strings.Split(d.hosts, ","), Target: target},
-			Place: func(msg *handler.Message) string { return fmt.Sprintf("subject %q", config.subjectOf(msg)) },
-		})
+	if p.configErr != nil {
+		p.described = relayhint.Describe(relayhint.KnownDestination{Invalid: p.configErr})
+		return p
 	}
+	target := cmp.Or(config.Subject, relayhint.TargetOf(config.SubjectOf))
+	p.described = relayhint.Describe(relayhint.KnownDestination{
+		Name:  relayhint.Destination{System: relayhint.JetStream, Addresses: strings.Split(d.hosts, ","), Target: target},
+		Place: func(msg *handler.Message) string { return fmt.Sprintf("subject %q", config.subjectOf(msg)) },
+	})
 	return p
 }
 

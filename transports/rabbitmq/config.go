@@ -197,6 +197,9 @@ type PublisherConfig struct {
 
 	// Declare, if set, declares exchanges, queues and bindings on each new
 	// channel. If Declare is nil, the exchanges must exist.
+	//
+	// If one exists with another type or other arguments, the broker answers with 406, and a relay refuses
+	// to start. A running relay reports that conflict, and resumes after the repair.
 	Declare func(ch *amqp.Channel) error
 
 	// --- Limits ---

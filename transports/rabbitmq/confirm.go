@@ -37,6 +37,7 @@ func (p *Publisher) run() {
 		defer stop()
 		defer p.status.set(Stopped)
 		supervisor := newSupervisor(p.config.link(), &p.status, nil) // a publisher retries every failure
+		supervisor.unserved = p.topology.markTried
 		_ = supervisor.run(serving, func(_ context.Context, conn *connection) error {
 			defer context.AfterFunc(working, conn.kill)()
 			return p.publish(working, conn, func(state State) { supervisor.setHealthy(working, state) })
@@ -102,14 +103,13 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 	}
 	defer w.abandon()
 	defer func() { _ = ch.do("close the channel", ch.Close) }()
-	if p.config.Declare != nil {
-		if err := ch.do("declare the publisher's topology", func() error { return p.config.Declare(ch.Channel) }); err != nil {
-			return err
-		}
+	if err := p.declare(ch); err != nil {
+		return err
 	}
 	if err := ch.do("enable confirms", func() error { return ch.Confirm(false) }); err != nil {
 		return err
 	}
+	p.topology.accepted()
 
 	// At each tick the loop checks for overdue confirms. The added nanosecond keeps the period above zero.
 	stalled := time.NewTicker(p.config.RequestTimeout/4 + 1)

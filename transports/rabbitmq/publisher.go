@@ -22,8 +22,8 @@ var _ handler.Publisher = (*Publisher)(nil)
 
 // Publisher publishes with confirms, to a fixed exchange or one selected for
 // each message. Create one with [NewPublisher]. It connects at the first
-// [Publisher.Publish] and keeps its connection until [Publisher.Close]. It is
-// safe for concurrent use.
+// [Publisher.Publish], or at the start of its relay if it has a [PublisherConfig.Declare].
+// It keeps its connection until [Publisher.Close]. It is safe for concurrent use.
 type Publisher struct {
 	described
 
@@ -34,6 +34,7 @@ type Publisher struct {
 	invalid error
 
 	status      status
+	topology    *topology             // the broker's last answer to Declare
 	flight      flight                // counts the unconfirmed messages
 	lateAnswers relayhint.Unconfirmed // the messages that were unconfirmed when their call ended
 	silent      silentRoutes          // the exchanges and routing keys whose confirms were overdue
@@ -91,28 +92,30 @@ func (out *outgoing) place() string {
 }
 
 // NewPublisher returns a publisher for config. It does no I/O.
-// [Publisher.Publish] reports an invalid config.
+// [Publisher.Publish] reports an invalid config, and a relay refuses to start with one.
 func NewPublisher(config PublisherConfig) *Publisher {
 	exchange := relayhint.TargetOf(config.ExchangeOf)
 	if config.ExchangeOf == nil {
 		exchange = cmp.Or(config.Exchange, "amq.default") // the broker's own name for its default exchange
 	}
 	config, err := config.withDefaults()
-	return &Publisher{
-		described: describe(config, exchange), config: config, invalid: err,
+	p := &Publisher{
+		config: config, invalid: err, topology: newTopology(),
 		refusals: map[string]refusal{},
 		offers:   make(chan *outgoing), done: make(chan struct{}), closing: make(chan struct{}),
 	}
+	p.described = p.describe(exchange)
+	return p
 }
 
-// describe returns the publisher's destination for a relay. config must have its defaults filled in.
-// exchange is empty if it is unknown.
-func describe(config PublisherConfig, exchange string) described {
+// describe returns the publisher's destination for a relay. exchange is empty if it is unknown.
+func (p *Publisher) describe(exchange string) described {
+	config := p.config
 	var addresses []string
 	for _, n := range config.link().nodes {
 		addresses = append(addresses, n.name)
 	}
-	return relayhint.Describe(relayhint.KnownDestination{
+	known := relayhint.KnownDestination{
 		Name: relayhint.Destination{System: relayhint.RabbitMQ, Addresses: addresses, Target: exchange},
 		Place: func(msg *handler.Message) string {
 			place := fmt.Sprintf("exchange %q", config.ExchangeOf(msg))
@@ -121,7 +124,12 @@ func describe(config PublisherConfig, exchange string) described {
 			}
 			return place
 		},
-	})
+		Invalid: p.invalid,
+	}
+	if config.Declare != nil && p.invalid == nil {
+		known.CheckTopology = p.checkTopology
+	}
+	return relayhint.Describe(known)
 }
 
 // Publish implements [handler.Publisher]. It sends messages in order, and the

@@ -29,5 +29,11 @@ func TestPublisher_Destination(t *testing.T) {
 	require.EqualValues(t, "sqs *", of(sqs.PublisherConfig{QueueURLOf: outbox.AggregateType}).Identity())
 	require.False(t, routed.Name.Differs(fixed.Name))
 	require.Equal(t, `queue "111/paid"`, routed.Place(&handler.Message{Type: "paid"}))
-	require.Nil(t, of(sqs.PublisherConfig{QueueURL: "orders"}))
+	require.NoError(t, fixed.Invalid)
+
+	for _, url := range []string{"orders", "http://user:/s3cret@127.0.0.1:1/111/orders"} {
+		invalid := of(sqs.PublisherConfig{QueueURL: url})
+		require.Empty(t, invalid.Identity())
+		require.ErrorContains(t, invalid.Invalid, "QueueURL must")
+	}
 }

@@ -41,21 +41,24 @@ type Publisher struct {
 type described = relayhint.Description
 
 // NewPublisher returns a publisher that uses client. It makes no request. [Publisher.Publish] reports an invalid config.
+// A relay refuses to start with one.
 func NewPublisher(client *awssqs.Client, config PublisherConfig) *Publisher {
 	p := &Publisher{client: client, config: config, configErr: config.validate()}
 	if client == nil {
 		p.configErr = errNoClient
 	}
-	if p.configErr == nil { // an outbox must not remember an invalid destination
-		name := relayhint.Queue(config.QueueURL)
-		name.Target = cmp.Or(name.Target, relayhint.TargetOf(config.QueueURLOf))
-		p.described = relayhint.Describe(relayhint.KnownDestination{
-			Name: name,
-			Place: func(msg *handler.Message) string {
-				return fmt.Sprintf("queue %q", relayhint.Queue(config.queueURLOf(msg)).Target)
-			},
-		})
+	if p.configErr != nil {
+		p.described = relayhint.Describe(relayhint.KnownDestination{Invalid: p.configErr})
+		return p
 	}
+	name := relayhint.Queue(config.QueueURL)
+	name.Target = cmp.Or(name.Target, relayhint.TargetOf(config.QueueURLOf))
+	p.described = relayhint.Describe(relayhint.KnownDestination{
+		Name: name,
+		Place: func(msg *handler.Message) string {
+			return fmt.Sprintf("queue %q", relayhint.Queue(config.queueURLOf(msg)).Target)
+		},
+	})
 	return p
 }
 

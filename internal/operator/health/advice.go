@@ -27,6 +27,7 @@ const (
 	noProcess
 	retired
 	brokerDown
+	conflicting
 	accountDown
 	accountsDown
 	soleMessage
@@ -111,6 +112,7 @@ func adviceTable() []advice {
 
 		{NoRelay, usual, "start a relay; if Debezium publishes this outbox, do not start one, and mark its events as published"},
 		{NoBroker, usual, "read the error: a topic, exchange or queue may be mistyped, missing or full, or the broker may be down; after the fix, the relay publishes the pending events in order"},
+		{NoBroker, conflicting, "make the publisher's Declare match the exchange or queue that the error names, or delete that one if it is unused; the relay then publishes the pending events in order"},
 		{FailingEvents, usual, "read the errors in `semel outbox list -state waiting` and fix the cause; the relay keeps trying"},
 		{StoppedEvents, usual, "fix the cause of their failed events, then retry or discard those; or raise the relay's MaxBlocked (-max-blocked)"},
 		{LateEvents, usual, "read the relay's log, and look for shards without an owner in `semel outbox status`"},

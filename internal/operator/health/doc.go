@@ -30,7 +30,7 @@
 //   - failing, no_effect and refused: after 3 minutes, as the next sections describe. Panics count at once.
 //   - failing_events: after 3 minutes, or when such an event is 5 minutes old.
 //   - outage: after 5 minutes, even if the consumer worked for up to a minute in between.
-//   - no_broker: after 5 minutes, or when an event is that old.
+//   - no_broker: after 5 minutes, or when an event is that old. At once if the broker refuses a publisher's Declare with 406.
 //   - stopped_events: at once, when a relay reports that MaxBlocked has stopped an aggregate type.
 //   - wrong_destination: at once, when a running relay has stopped because the outbox has another destination.
 //   - source_refused: at once, when a service runs without a source that has refused its start.

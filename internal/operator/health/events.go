@@ -27,7 +27,10 @@ func (j *judge) events(o *Outbox) {
 	oldest, outage := earliest(o.Pending.Oldest, o.Failing.Oldest), o.Outage()
 	isLate := j.hasLasted(o.Free.Oldest, lateAfter) // a free event waits behind no failing or quarantined one
 	hasNoRelay := o.Relays == 0 && j.Knows(PartEvents)
+	conflicts := o.openOutages(activity.TopologyConflict)
 	switch {
+	case len(conflicts) > 0: // no retry can succeed, so an operator must act before any event waits
+		j.add(NeedsPerson, topologyConflict(o, &conflicts[0]))
 	case o.Unpublished().N == 0:
 	case hasNoRelay && j.hasLasted(oldest, relayGrace):
 		j.add(NeedsPerson, noRelay(o, oldest))

@@ -324,6 +324,13 @@ func noBroker(o *Outbox, p *history.Pause, since time.Time) Concern {
 	return found
 }
 
+// topologyConflict is [noBroker] for a broker that refuses the declarations of a relay's publisher.
+func topologyConflict(o *Outbox, p *history.Pause) Concern {
+	found := noBroker(o, p, p.BeganAt)
+	found.situation = conflicting
+	return found
+}
+
 // lateEvents counts only the free events: those that have not failed, and wait behind no failing or
 // quarantined event.
 func lateEvents(o *Outbox) Concern {

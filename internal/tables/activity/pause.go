@@ -18,6 +18,7 @@ const (
 	MaxBlocked  = "max_blocked" // a relay has stopped an aggregate type
 
 	WrongDestination = "wrong_destination" // a relay has stopped, because the outbox has another destination
+	TopologyConflict = "topology_conflict" // the broker refuses the declarations of a relay's publisher
 )
 
 const (

@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/layout"
@@ -39,6 +41,9 @@ type Relay struct {
 	// isRunning is set while Run is past its start. The start checks then skip the destination: a conflict
 	// stops only the publishing, and must not make the whole service unready. See [binding].
 	isRunning atomic.Bool
+
+	// isTopologyAdmitted is set once [Relay.AdmitTopology] has passed.
+	isTopologyAdmitted atomic.Bool
 
 	// attempts is a context that bounds all attempts to publish. EndAttempts cancels it, which ends the
 	// present attempts and all future ones. A semel.Service calls EndAttempts during its shutdown.
@@ -96,6 +101,9 @@ func (r *Relay) Run(ctx context.Context) error {
 		}
 		return fmt.Errorf("start relay: %w", err)
 	}
+	if err := r.AdmitTopology(ctx, time.Now().Add(control.StartPatience)); err != nil {
+		return err
+	}
 	r.isRunning.Store(true)
 	defer r.isRunning.Store(false)
 	self := r.newMember()
@@ -103,6 +111,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	// Attend records the relay's start now, and the function that it returns records the shutdown. Its
 	// argument is a consumer's source, which a relay does not have.
 	defer self.activity.Attend(nil)()
+	defer r.watchTopology(ctx, self)()
 	for outbox != nil {
 		if refusal := r.newRun(outbox, self).publish(ctx, r.attempts); refusal != nil {
 			r.awaitMove(ctx, self, refusal)
@@ -124,10 +133,13 @@ func (r *Relay) Ready(ctx context.Context) error {
 	return r.env.db.pool.RequireWritable(ctx)
 }
 
-// open runs the start checks, and returns the outbox. It checks the schema's version, the role's rights,
-// the layout of the tables, the destination, and the outbox's sequence.
+// open runs the start checks, and returns the outbox. It checks the publisher's settings, the schema's version,
+// the role's rights, the layout of the tables, the destination, and the outbox's sequence.
 func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 	defer func() { r.usable.Store(err == nil) }()
+	if known := relayhint.DestinationOf(r.publisher); known != nil && known.Invalid != nil {
+		return nil, fmt.Errorf("the publisher's settings are invalid: %w", known.Invalid)
+	}
 	pool, cfg := r.env.db.pool.Pool, r.env.cfg
 	ctx, cancel := context.WithTimeout(ctx, 3*cfg.StatementTimeout)
 	defer cancel()
