@@ -23,8 +23,18 @@ var ErrUnknownType = errors.New("unknown message type")
 //
 // For your own messages, pass a nil fallback, and route the unwanted types to [Skip]. If you roll back to a
 // release that lacks the route of a new type, its messages then wait or become dead letters, whereas a
-// skipped message never runs again. The fallback Skip suits a provider's webhooks. The inbox logs each type
-// that it skips, once and up to 200 types.
+// skipped message never runs again. The inbox logs each type that the fallback Skip drops, once and up to
+// 200 types.
+//
+// All processes of a consumer take each other's stored messages, so give deployments with different routes
+// different consumer names. In an inbox, the fallback Skip drops no stored message or replay that has
+// reached a route of its own in any process: the attempt fails with ErrUnknownType, as with a nil fallback.
+// The inbox cannot know that of a message that has never run, or whose only run ended in a crash. To drop
+// the retries of a type that you remove, route it to Skip.
+//
+// If a route leads to another Mux, the innermost one that the message reaches decides whether it has a route.
+// So a message counts as routed if it fails between the two. Put middleware that can fail before the outer
+// Mux, or else name the inner one's unwanted types.
 //
 // A message without a type takes the route "", if there is one. If the fallback skips all messages, the
 // inbox reports that to its operators. A type whose own route is [Skip] is never reported.
@@ -48,20 +58,20 @@ func Mux(routes map[string]Func, fallback Func) Func {
 			routes[kind] = skipOnPurpose
 		}
 	}
+	skipsOthers := isSkip(fallback)
 	switch {
 	case fallback == nil:
 		fallback = refuseUnknown
-	case isSkip(fallback):
+	case skipsOthers:
 		fallback = skipUnwanted
 	}
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
 		if h, ok := routeOf(routes, msg); ok {
-			// This Mux may be the fallback of another, which has noted for the inbox that the type has no route.
-			// The empty Routing clears that note.
-			twopass.NoteRouting(ctx, twopass.Routing{})
+			twopass.NoteRouting(ctx, twopass.Routing{ToRoute: true})
+			defer twopass.NoteRouteEnd(ctx)
 			return h(ctx, tx, msg)
 		}
-		twopass.NoteRouting(ctx, twopass.Routing{ToFallback: true, Type: msg.Type})
+		twopass.NoteRouting(ctx, twopass.Routing{ToFallback: true, ToFallbackSkip: skipsOthers, Type: msg.Type})
 		return fallback(ctx, tx, msg)
 	}
 }
@@ -92,7 +102,7 @@ func skipUnwanted(ctx context.Context, tx pgx.Tx, msg *Message) error {
 
 // skipOnPurpose replaces a route to [Skip], so that its messages raise no alarm.
 func skipOnPurpose(ctx context.Context, tx pgx.Tx, msg *Message) error {
-	twopass.NoteRouting(ctx, twopass.Routing{ToSkip: true})
+	twopass.NoteRouting(ctx, twopass.Routing{ToRoute: true, ToSkip: true})
 	return Skip(ctx, tx, msg)
 }
 

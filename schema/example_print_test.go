@@ -34,7 +34,7 @@ func ExampleGrants() {
 		log.Fatal(err)
 	}
 	// Output:
-	// -- Privileges of the operator, at schema version 35.
+	// -- Privileges of the operator, at schema version 36.
 	// GRANT USAGE ON SCHEMA "semel" TO "oncall";
 	// GRANT SELECT ON "semel".schema_migrations TO "oncall";
 	// GRANT SELECT ON "semel".consumers TO "oncall";

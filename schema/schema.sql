@@ -1,4 +1,4 @@
--- Semel's schema at version 35, for reading: its tables, views and functions, each in order of name.
+-- Semel's schema at version 36, for reading: its tables, views and functions, each in order of name.
 --
 -- Do not run this file. Only the migrations create a working schema: see docs/operating/migrations.md.
 -- It omits the rows that they insert, the privileges, and the compression, which depends on the server.
@@ -461,6 +461,8 @@ CREATE TABLE semel.dead_letters (
     redacted_at timestamptz,
     -- Who replayed or discarded it last.
     decided_by text,
+    -- As in inbox_messages. A replay copies it there.
+    routed boolean,
     CONSTRAINT dead_letters_pkey PRIMARY KEY (id),
     CONSTRAINT dead_letters_count_check CHECK (count >= 1 AND count <= '4611686018427387904'::bigint),
     CONSTRAINT dead_letters_errors_check CHECK (
@@ -586,6 +588,9 @@ CREATE TABLE semel.inbox_messages (
     needs_repeat boolean,
     -- The message may have crashed a process before it joined its line.
     is_suspect boolean,
+    -- True if the message has reached a route of its own in some process. The fallback Skip then leaves it
+    -- to other processes.
+    routed boolean,
     CONSTRAINT inbox_messages_pkey PRIMARY KEY (consumer_id, message_id),
     CONSTRAINT inbox_messages_finite_times_check CHECK (isfinite(ready_at) AND isfinite(stored_at) AND isfinite(first_failed_at))
 ) WITH (autovacuum_vacuum_scale_factor=0, autovacuum_vacuum_threshold=5000, autovacuum_vacuum_insert_scale_factor=0, autovacuum_vacuum_insert_threshold=100000, autovacuum_analyze_scale_factor=0.05, autovacuum_vacuum_cost_delay=0, toast_tuple_target=3072);

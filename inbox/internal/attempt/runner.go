@@ -121,7 +121,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	// The server ends a transaction that is idle for longer than a handler may run. That frees the claim of a
 	// frozen process.
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
-	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
+	cfg.Handler = sealing(allowingSteps(keepingRouted(cfg.Handler), cfg.Shadow))
 	sql := sqlfiles.Load(queries, cfg.Schema)
 	return &Runner{
 		BatchTime:   maxBatchTime,
@@ -210,6 +210,9 @@ type Item struct {
 
 	routing twopass.Routing
 	txUse   TxUse
+
+	// reachedRoute reports that an attempt in this process has reached a route of a Mux. See routed.go.
+	reachedRoute bool
 
 	handlerTime     time.Duration
 	handlersStarted int

@@ -36,6 +36,9 @@ type txState struct {
 	// earlier one has executed SAVEPOINT.
 	batched, inherited bool
 
+	// routed reports that the message had reached a route of its own before this run, see routed.go.
+	routed bool
+
 	// mu guards the fields below. They never change once returned is set, so the engine
 	// then reads them without the lock.
 	mu sync.Mutex

@@ -71,7 +71,7 @@ func (l Lease) Renew(ctx context.Context, failedAttempts int) {
 // Release ends the lease, so that any poller can take the row at once.
 func (l Lease) Release(ctx context.Context) {
 	q := l.queue
-	q.logLeaseError(context.WithoutCancel(ctx), q.Rows.Release(ctx, q.DB, l.row.Owner, l.row.ID))
+	q.logLeaseError(context.WithoutCancel(ctx), q.Rows.Release(ctx, q.DB, l.row.Owner, l.row))
 }
 
 // graceTracker decides whether an expired first lease is a sign of a crash. If this poller has been

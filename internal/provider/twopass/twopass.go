@@ -65,6 +65,7 @@ type Pass struct {
 	ended    bool // set by [Pass.End]
 
 	queuedNothing bool // set by [NoteEmptyQueue]
+	routeEnded    bool // set by [NoteRouteEnd]
 }
 
 type passKey struct{}

@@ -25,6 +25,15 @@ var errIncomplete = errors.New("incomplete dead letter")
 // [dlq.Letter.Fingerprint]. Further copies of a mismatch are only counted, because an
 // operator may have decided on that payload.
 func (s Store) Add(ctx context.Context, tx pgx.Tx, l *dlq.Letter) (id, count int64, err error) {
+	return s.add(ctx, tx, l, false)
+}
+
+// AddRouted is [Store.Add] for a message that has reached a route of its own in a [handler.Mux].
+func (s Store) AddRouted(ctx context.Context, tx pgx.Tx, l *dlq.Letter) (id, count int64, err error) {
+	return s.add(ctx, tx, l, true)
+}
+
+func (s Store) add(ctx context.Context, tx pgx.Tx, l *dlq.Letter, routed bool) (id, count int64, err error) {
 	if err := check(l); err != nil {
 		return 0, 0, err
 	}
@@ -36,7 +45,7 @@ func (s Store) Add(ctx context.Context, tx pgx.Tx, l *dlq.Letter) (id, count int
 	if l.Reason == dlq.Mismatch {
 		sql = s.sql("add_mismatch")
 	}
-	if err := tx.QueryRow(ctx, sql, values(l, payload)...).Scan(&id, &count); err != nil {
+	if err := tx.QueryRow(ctx, sql, append(values(l, payload), routed)...).Scan(&id, &count); err != nil {
 		return 0, 0, fmt.Errorf("store message %.64q as dead letter of consumer %d: %w", l.Message.ID, l.ConsumerID, err)
 	}
 	return id, count, nil
@@ -94,6 +103,9 @@ type Failure struct {
 
 	// Errors is the chain of errors of the last attempt, see [errchain.Texts].
 	Errors []string
+
+	// Routed reports that the message has reached a route of its own in a [handler.Mux].
+	Routed bool
 }
 
 // Fail records a failed replay and reopens the letter. It reports false if the letter is
@@ -104,7 +116,7 @@ func (s Store) Fail(ctx context.Context, tx pgx.Tx, id int64, f Failure) (bool, 
 	}
 	var a msgrow.Alterations // notes that the errors had to be cut or escaped for storage
 	chain := chainValue(&a, f.Errors)
-	tag, err := tx.Exec(ctx, s.sql("fail"), id, string(f.Reason), f.Attempts, chain, a.Note())
+	tag, err := tx.Exec(ctx, s.sql("fail"), id, string(f.Reason), f.Attempts, chain, a.Note(), f.Routed)
 	if err != nil {
 		return false, fmt.Errorf("record a failed replay of dead letter %d: %w", id, err)
 	}

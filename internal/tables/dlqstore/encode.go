@@ -8,7 +8,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// values returns the parameters of queries/add.sql: the letter's own columns, those of its
+// values returns $1 to $33 of queries/add.sql: the letter's own columns, those of its
 // message, and its owner. PostgreSQL cannot store every value, so some may be escaped, cut
 // or dropped. The column altered lists those fields, which package dlq restores where possible.
 func values(l *dlq.Letter, payload msgrow.Payload) []any {

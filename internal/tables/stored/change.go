@@ -12,7 +12,7 @@ import (
 
 // Postpone ends the lease of a row and sets the time of its next attempt.
 func (t *Table) Postpone(ctx context.Context, db DB, r *Row, d Delay) error {
-	_, err := t.exec(ctx, db, t.sql("postpone"), r.ID, r.Owner, Interval(d.For), d.Attempts, d.failing(), d.errors())
+	_, err := t.exec(ctx, db, t.sql("postpone"), r.ID, r.Owner, Interval(d.For), d.Attempts, d.failing(), d.errors(), r.IsRouted())
 	return err
 }
 
@@ -54,7 +54,7 @@ func (t *Table) Park(ctx context.Context, db DB, r *Row, letterID int64) (bool, 
 func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row, readied *bool) {
 	t.QueueLock(b, r.Key)
 	QueueWithIndexes(b, func() {
-		b.Queue(t.sql("put_behind"), t.consumer, r.ID, r.Owner).Query(func(rows pgx.Rows) error {
+		b.Queue(t.sql("put_behind"), t.consumer, r.ID, r.Owner, r.IsRouted()).Query(func(rows pgx.Rows) error {
 			if rows.Next() {
 				return rows.Scan(readied)
 			}

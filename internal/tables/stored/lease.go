@@ -65,13 +65,20 @@ func (t *Table) Renew(ctx context.Context, db DB, owner pgtype.UUID, lease time.
 
 // Extend gives a row its full lease. It waits for a transaction that has locked the row.
 func (t *Table) Extend(ctx context.Context, db DB, r *Row) error {
-	_, err := t.exec(ctx, db, t.sql("extend"), r.ID, r.Owner, Interval(r.Terms.Full))
+	_, err := t.exec(ctx, db, t.sql("extend"), r.ID, r.Owner, Interval(r.Terms.Full), r.IsRouted())
 	return err
 }
 
 // Release ends leases and makes the rows ready in the order stored, even if ctx has ended.
-func (t *Table) Release(ctx context.Context, db DB, owner pgtype.UUID, ids ...dedup.ID) error {
-	_, err := t.exec(context.WithoutCancel(ctx), db, t.sql("release"), UUIDs(ids), owner)
+func (t *Table) Release(ctx context.Context, db DB, owner pgtype.UUID, rows ...*Row) error {
+	var ids, routed []dedup.ID
+	for _, r := range rows {
+		ids = append(ids, r.ID)
+		if r.IsRouted() {
+			routed = append(routed, r.ID)
+		}
+	}
+	_, err := t.exec(context.WithoutCancel(ctx), db, t.sql("release"), UUIDs(ids), owner, UUIDs(routed))
 	t.cursors.backdated.Store(true) // the rows now have a ready time in the past, so the next poll must read from the start
 	return err
 }

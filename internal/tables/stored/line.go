@@ -27,21 +27,21 @@ const (
 
 // Join ends the lease of a row and puts it into a line.
 func (t *Table) Join(ctx context.Context, db DB, r *Row, p *Place, d Delay) error {
-	_, err := t.exec(ctx, db, t.sql("line_join"), joinArgs(r.ID, r.Owner, p, d)...)
+	_, err := t.exec(ctx, db, t.sql("line_join"), joinArgs(r.ID, r.Owner, p, d, r.IsRouted())...)
 	return err
 }
 
 // QueueJoin queues [Table.Join] for a row that the same transaction inserts.
 func (t *Table) QueueJoin(b *pgx.Batch, r *NewRow, p *Place) {
-	b.Queue(t.sql("line_join"), append([]any{t.consumer}, joinArgs(r.Claim.MessageID, pgtype.UUID{}, p, r.Delay)...)...)
+	b.Queue(t.sql("line_join"), append([]any{t.consumer}, joinArgs(r.Claim.MessageID, pgtype.UUID{}, p, r.Delay, r.Routed)...)...)
 }
 
-func joinArgs(id dedup.ID, owner pgtype.UUID, p *Place, d Delay) []any {
+func joinArgs(id dedup.ID, owner pgtype.UUID, p *Place, d Delay, routed bool) []any {
 	var timeout time.Duration
 	if p.Breaker != nil { // otherwise no breaker holds the row, so it need not wait for a turn
 		timeout = turnTimeout
 	}
-	return []any{id, owner, Interval(d.For), d.Attempts, d.failing(), d.errors(), p.Line, Interval(timeout), p.Tried, p.NeedsRepeat, Interval(p.RefusedFor), p.Suspect}
+	return []any{id, owner, Interval(d.For), d.Attempts, d.failing(), d.errors(), p.Line, Interval(timeout), p.Tried, p.NeedsRepeat, Interval(p.RefusedFor), p.Suspect, routed}
 }
 
 // QueueBehindLine queues the search for a row of the key before seq that is in a line. It sets that line.

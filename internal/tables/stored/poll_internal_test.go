@@ -134,7 +134,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	t.Run("Released", func(t *testing.T) {
 		store(t, pool, "released")
 		rows, _ := take(t, 4)
-		require.NoError(t, table.Release(ctx, pool, owner, rows[0].ID))
+		require.NoError(t, table.Release(ctx, pool, owner, rows[0]))
 		requireTaken(t, "released")
 	})
 	t.Run("Resumed", func(t *testing.T) {

@@ -17,8 +17,8 @@ type Replay struct {
 	LetterID int64
 	Key      []byte
 
-	// Row, if set, receives the seq of the row, and the value that identifies this replay. Only the first
-	// replay in a call of [Table.QueueReplays] may set it.
+	// Row, if set, receives the seq of the row, the value that identifies this replay, and whether the message
+	// is routed. Only the first replay in a call of [Table.QueueReplays] may set it.
 	Row *Row
 }
 
@@ -60,7 +60,7 @@ func (t *Table) queueEnqueue(b *pgx.Batch, replays []Replay, lease Lease) {
 	}
 	q := b.Queue(t.sql("enqueue"), t.consumer, UUIDs(ids), hashes, keys, letters, lease.Owner, Interval(lease.For))
 	if r := replays[0].Row; r != nil {
-		q.QueryRow(func(row pgx.Row) error { return row.Scan(&r.Seq, pgscan.Bytes(&r.storedAt)) })
+		q.QueryRow(func(row pgx.Row) error { return row.Scan(&r.Seq, pgscan.Bytes(&r.storedAt), &r.wasRouted) })
 	}
 }
 

@@ -2,6 +2,7 @@ package stored
 
 import (
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -61,6 +62,11 @@ type Row struct {
 	// idempotency key expires.
 	NeedsRepeat bool
 
+	// wasRouted is the column routed as the row was taken, and reachedRoute is set by [Row.MarkRouted]. The
+	// goroutine of a prepare step reads it too, when it extends the lease.
+	wasRouted    bool
+	reachedRoute atomic.Bool
+
 	// Server granted the lease.
 	Server durable.Server
 
@@ -73,6 +79,13 @@ type Row struct {
 	// Size is the number of bytes of the stored payload.
 	Size int
 }
+
+// IsRouted reports whether the message has reached a route of its own in a handler.Mux, in any process.
+func (r *Row) IsRouted() bool { return r.wasRouted || r.reachedRoute.Load() }
+
+// MarkRouted notes that the message has reached such a route. The statement that ends or extends the
+// lease writes that mark.
+func (r *Row) MarkRouted() { r.reachedRoute.Store(true) }
 
 // scan reads one row of messages_leased.sql or line_take.sql.
 func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
@@ -87,7 +100,7 @@ func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 	own := []any{
 		&r.Seq, &id, &r.Key, &r.Fingerprint, &letter, pgscan.Bytes(&r.storedAt), &r.Attempts,
 		pgscan.Interval(&since.failed), pgscan.Interval(&since.stored), &r.Abandoned, &tallies,
-		&r.Line, pgscan.Interval(&refused), &r.Suspect, &r.NeedsRepeat, pgscan.Interval(&since.joined),
+		&r.Line, pgscan.Interval(&refused), &r.Suspect, &r.NeedsRepeat, &r.wasRouted, pgscan.Interval(&since.joined),
 	}
 	err := row.Scan(append(own, r.Content.Targets()...)...)
 	r.ID, r.LetterID, r.Failing, r.Age = id.Bytes, letter.Int64, max(duration(since.failed), 0), duration(since.stored)

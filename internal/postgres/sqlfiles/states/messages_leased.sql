@@ -21,7 +21,7 @@ RETURNING
     interval_send(clock_timestamp() - i.stored_at) AS age,
     s.lease_owner IS NOT NULL AS abandoned,
     CASE WHEN starts_with(i.errors[cardinality(i.errors)], 'semel attempts by schedule: ') THEN i.errors[cardinality(i.errors)] END AS tallies,
-    i.waits_for, interval_send(i.refused_for), i.is_suspect IS TRUE, i.needs_repeat IS TRUE,
+    i.waits_for, interval_send(i.refused_for), i.is_suspect IS TRUE, i.needs_repeat IS TRUE, i.routed IS TRUE,
     interval_send(CASE WHEN isfinite(i.waits_since) THEN clock_timestamp() - i.waits_since END) AS in_line,
     i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,
     i.content_type, timestamptz_send(i.occurred_at),

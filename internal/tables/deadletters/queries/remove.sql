@@ -16,7 +16,7 @@ INSERT INTO semel.dead_letters AS d (
     fingerprint, message_text, raw_id, message_type, key, message_version, correlation_id, causation_id, source,
     content_type, occurred_at, payload, header_names, header_values, header_tags, origin_transport, origin_topic,
     origin_partition, origin_offset, origin_position, origin_exchange, origin_routing_key, origin_time,
-    origin_redelivered, altered
+    origin_redelivered, altered, routed
 )
 SELECT
     consumer_id, message_id, 'removed', 'discarded', nullif($4::text, ''), clock_timestamp(), greatest(attempts, 0),
@@ -24,7 +24,7 @@ SELECT
     fingerprint, message_text, raw_id, message_type, key, message_version, correlation_id, causation_id, source,
     content_type, occurred_at, payload, header_names, header_values, header_tags, origin_transport, origin_topic,
     origin_partition, origin_offset, origin_position, origin_exchange, origin_routing_key, origin_time,
-    origin_redelivered, altered
+    origin_redelivered, altered, routed
 FROM removed
 ON CONFLICT (consumer_id, message_id) WHERE reason <> 'mismatch' DO UPDATE
 SET count = d.count + 1, redacted_at = NULL,
@@ -40,5 +40,5 @@ SET count = d.count + 1, redacted_at = NULL,
     origin_partition = excluded.origin_partition, origin_offset = excluded.origin_offset,
     origin_position = excluded.origin_position, origin_exchange = excluded.origin_exchange,
     origin_routing_key = excluded.origin_routing_key, origin_time = excluded.origin_time,
-    origin_redelivered = excluded.origin_redelivered, altered = excluded.altered
+    origin_redelivered = excluded.origin_redelivered, altered = excluded.altered, routed = d.routed OR excluded.routed
 RETURNING d.id

@@ -8,13 +8,13 @@ INSERT INTO semel.dead_letters AS d (
     content_type, occurred_at,
     payload, header_names, header_values, header_tags,
     origin_transport, origin_topic, origin_partition, origin_offset, origin_position,
-    origin_exchange, origin_routing_key, origin_time, origin_redelivered, altered, owner
+    origin_exchange, origin_routing_key, origin_time, origin_redelivered, altered, owner, routed
 ) VALUES (
     $1, $2, $3, $4, $5, coalesce($6::timestamptz, clock_timestamp()),
     coalesce($7::timestamptz, clock_timestamp()), $8,
     $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,
     $19, $20, $21, $22,
-    $23, $24, $25, $26, $27, $28, $29, $30, $31, $32, nullif($33, '')
+    $23, $24, $25, $26, $27, $28, $29, $30, $31, $32, nullif($33, ''), nullif($34::boolean, false)
 )
 ON CONFLICT (consumer_id, message_id, fingerprint) WHERE reason = 'mismatch'
 DO UPDATE SET

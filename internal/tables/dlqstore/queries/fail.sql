@@ -7,6 +7,7 @@ SET state = 'open',
     reason = CASE WHEN reason = 'mismatch' THEN reason ELSE $2 END,
     attempts = least(attempts::bigint + $3::int, 2147483647),
     errors = $4,
+    routed = routed OR $6::boolean,
     altered = CASE WHEN strpos(altered, $5) > 0 THEN altered ELSE nullif(concat_ws(', ', altered, $5), '') END,
     last_failed_at = clock_timestamp()
 WHERE id = $1

@@ -3,8 +3,8 @@
 -- A replay in progress keeps its stored_at, by which its poller recognises the row.
 -- The transaction gets its id before it reads the clock, so that no poll skips the row: see cursor.go.
 -- The caller holds the keys' locks. Locks: the rows.
--- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
-INSERT INTO semel.inbox_messages AS i (consumer_id, message_id, key_hash, key, dead_letter_id, lease_owner, ready_at, place)
+-- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx, dead_letters_pkey.
+INSERT INTO semel.inbox_messages AS i (consumer_id, message_id, key_hash, key, dead_letter_id, lease_owner, ready_at, place, routed)
 SELECT
     $1::int, m.message_id, m.key_hash, m.key, m.letter_id, $6::uuid,
     CASE WHEN pg_current_xact_id() IS NOT NULL THEN clock_timestamp() END
@@ -16,7 +16,8 @@ SELECT
             AND l.key_hash = m.key_hash
         ORDER BY l.seq DESC
         LIMIT 1
-    ), 0) + 1
+    ), 0) + 1,
+    (SELECT d.routed FROM semel.dead_letters AS d WHERE d.id = m.letter_id)
 FROM unnest($2::uuid[], $3::bigint[], $4::bytea[], $5::bigint[]) AS m (message_id, key_hash, key, letter_id)
 ON CONFLICT (consumer_id, message_id) DO UPDATE
 SET parked_at = NULL,
@@ -24,6 +25,7 @@ SET parked_at = NULL,
     first_failed_at = NULL,
     last_failed_at = NULL,
     errors = NULL,
+    routed = i.routed OR excluded.routed,
     stored_at = CASE WHEN i.parked_at IS NULL THEN i.stored_at ELSE clock_timestamp() END,
     dead_letter_id = excluded.dead_letter_id,
     lease_owner = excluded.lease_owner,
@@ -37,4 +39,4 @@ SET parked_at = NULL,
         ) THEN NULL
         ELSE excluded.ready_at
     END
-RETURNING i.seq, timestamptz_send(i.stored_at)
+RETURNING i.seq, timestamptz_send(i.stored_at), i.routed IS TRUE

@@ -2,7 +2,8 @@
 -- rolling back the owner's attempt. The commit does not wait for the disk or a standby.
 -- Locks: the row. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages
-SET ready_at = clock_timestamp() + $4::interval
+SET ready_at = clock_timestamp() + $4::interval,
+    routed = routed OR $5::boolean
 WHERE consumer_id = $1
     AND message_id = $2
     AND lease_owner = $3

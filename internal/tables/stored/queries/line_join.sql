@@ -36,7 +36,8 @@ SET ready_at = CASE
     END,
     needs_repeat = $11 OR (i.needs_repeat AND i.waits_for = $8) IS TRUE,
     refused_for = $12::interval,
-    is_suspect = $13::boolean
+    is_suspect = $13::boolean,
+    routed = i.routed OR $14::boolean
 WHERE i.consumer_id = $1
     AND i.message_id = $2
     AND i.lease_owner IS NOT DISTINCT FROM $3::uuid

@@ -52,7 +52,7 @@ RETURNING
     CASE WHEN i.dead_letter_id IS NOT NULL THEN timestamptz_send(i.stored_at) END, i.attempts,
     interval_send(clock_timestamp() - i.first_failed_at), interval_send(clock_timestamp() - i.stored_at), false,
     CASE WHEN starts_with(i.errors[cardinality(i.errors)], 'semel attempts by schedule: ') THEN i.errors[cardinality(i.errors)] END,
-    i.waits_for, interval_send(i.refused_for), i.is_suspect IS TRUE, i.needs_repeat IS TRUE,
+    i.waits_for, interval_send(i.refused_for), i.is_suspect IS TRUE, i.needs_repeat IS TRUE, i.routed IS TRUE,
     interval_send(CASE WHEN isfinite(i.waits_since) THEN clock_timestamp() - i.waits_since END),
     i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,
     i.content_type, timestamptz_send(i.occurred_at),

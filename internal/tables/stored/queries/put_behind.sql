@@ -5,6 +5,7 @@
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 UPDATE semel.inbox_messages AS i
 SET lease_owner = NULL,
+    routed = i.routed OR $4::boolean,
     waits_for = NULL, waits_since = NULL, waits_until = NULL, refused_for = NULL, needs_repeat = NULL, is_suspect = NULL,
     ready_at = CASE
         WHEN EXISTS (

@@ -31,7 +31,7 @@ INSERT INTO semel.inbox_messages (
     content_type, occurred_at,
     payload, header_names, header_values, header_tags,
     origin_transport, origin_topic, origin_partition, origin_offset, origin_position,
-    origin_exchange, origin_routing_key, origin_time, origin_redelivered, altered
+    origin_exchange, origin_routing_key, origin_time, origin_redelivered, altered, routed
 )
 SELECT
     $1::int, $2::bigint, $3::uuid, $4::bigint, $5::int, clock_timestamp() - $6::interval, $7::text[],
@@ -47,7 +47,7 @@ SELECT
     $20::text, $21::timestamptz,
     $22::bytea, $23::text[], $24::bytea[], $25::text,
     $26::text, $27::text, $28::int, $29::bigint, $30::text,
-    $31::text, $32::text, $33::timestamptz, $34::boolean, $35::text
+    $31::text, $32::text, $33::timestamptz, $34::boolean, $35::text, nullif($37::boolean, false)
 WHERE (
         $10::bigint = 0
         OR NOT EXISTS (SELECT FROM last)

@@ -22,7 +22,7 @@ WITH claimed AS (
         content_type, occurred_at,
         payload, header_names, header_values, header_tags,
         origin_transport, origin_topic, origin_partition, origin_offset, origin_position,
-        origin_exchange, origin_routing_key, origin_time, origin_redelivered, altered
+        origin_exchange, origin_routing_key, origin_time, origin_redelivered, altered, routed
     )
     SELECT
         $1::int, $2::bigint, $3::uuid, $4::bigint, $5::int, clock_timestamp() - $6::interval, $7::text[],
@@ -31,7 +31,7 @@ WITH claimed AS (
         $17::text, $18::timestamptz,
         $19::bytea, $20::text[], $21::bytea[], $22::text,
         $23::text, $24::text, $25::int, $26::bigint, $27::text,
-        $28::text, $29::text, $30::timestamptz, $31::boolean, $32::text
+        $28::text, $29::text, $30::timestamptz, $31::boolean, $32::text, nullif($38::boolean, false)
     FROM claimed
     ON CONFLICT (consumer_id, message_id) DO NOTHING
     RETURNING message_id
