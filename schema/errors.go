@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -22,13 +20,6 @@ var (
 	// security hides one of Semel's tables from it.
 	ErrForbidden = errors.New("the database role lacks a privilege")
 )
-
-// isLockTimeout reports an expired lock_timeout. Some migrations use RAISE to report the same code, with a
-// message that already names the remedy. Those errors come from the routine exec_stmt_raise, and do not count.
-func isLockTimeout(err error) bool {
-	refusal, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refusal.Code == sqlstate.LockTimeout && refusal.Routine != "exec_stmt_raise"
-}
 
 // explain wraps err with the operation. A permission error also gets
 // [ErrForbidden] and the remedy.

@@ -35,11 +35,6 @@ const (
 	recordDown    = `DELETE FROM semel.schema_migrations WHERE version = $1`
 )
 
-// boundWaits limits a migration's wait for the lock of a table, because all later users of that table queue
-// behind the migration. It keeps a lock_timeout that the session has set. It runs after takeLock, because
-// the wait for another migration blocks no worker, and needs no limit.
-const boundWaits = `SELECT pg_catalog.set_config('lock_timeout', '5s', true) WHERE pg_catalog.current_setting('lock_timeout') = '0'`
-
 // cleanupTimeout limits a rollback, which also runs after the caller's context has ended.
 const cleanupTimeout = 5 * time.Second
 
@@ -48,8 +43,10 @@ const cleanupTimeout = 5 * time.Second
 // own transaction. Up creates the schema if necessary. It refuses that if the role has the schema's
 // name and its search_path begins with "$user", because the role's own tables would then be created there.
 //
-// A migration waits for each lock at most 5 seconds, or for the session's
-// lock_timeout if it has one. It is then rolled back: call Up again later.
+// While a migration waits for the lock of a table, the table's other users wait too. So it steps back after
+// 100 ms, and tries again with waits that grow to 4 seconds. After a minute it is rolled back, and the error
+// names the sessions that hold the tables. If the session has its own lock_timeout, a migration waits
+// once, for that time.
 func Up(ctx context.Context, db DB, schemaName string, target int) ([]Migration, error) {
 	if target == 0 {
 		target = Version
@@ -71,9 +68,11 @@ type run struct {
 	known      []Migration // known has the embedded migrations. Version n has the index n-1.
 }
 
-// migrate repeats step, which is [run.up] or [run.down], until that returns no migration. Each step has
-// its own transaction.
-func migrate(ctx context.Context, db DB, schemaName string, target int, step func(*run, context.Context, pgx.Tx) (*Migration, error)) ([]Migration, error) {
+// stepFunc is [run.up] or [run.down].
+type stepFunc func(*run, context.Context, pgx.Tx) (*Migration, error)
+
+// migrate repeats step until that returns no migration. Each step has its own transaction.
+func migrate(ctx context.Context, db DB, schemaName string, target int, step stepFunc) ([]Migration, error) {
 	if err := CheckName(schemaName); err != nil {
 		return nil, err
 	}
@@ -99,7 +98,7 @@ func migrate(ctx context.Context, db DB, schemaName string, target int, step fun
 }
 
 // locked runs step in a transaction that holds the schema's lock.
-func (r *run) locked(ctx context.Context, db DB, step func(*run, context.Context, pgx.Tx) (*Migration, error)) (m *Migration, err error) {
+func (r *run) locked(ctx context.Context, db DB, step stepFunc) (m *Migration, err error) {
 	tx, err := db.Begin(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("begin: %w", err)
@@ -114,13 +113,7 @@ func (r *run) locked(ctx context.Context, db DB, step func(*run, context.Context
 	if _, err = tx.Exec(ctx, takeLock, pgx.QueryExecModeExec, lockKey(r.schemaName)); err != nil {
 		return nil, fmt.Errorf("wait for other migrations: %w", err)
 	}
-	if _, err = tx.Exec(ctx, boundWaits); err != nil {
-		return nil, fmt.Errorf("set lock_timeout: %w", err)
-	}
-	m, err = step(r, ctx, tx)
-	if isLockTimeout(err) {
-		return nil, fmt.Errorf("%w: a long transaction, such as pg_dump, uses the tables: migrate again, or set a higher lock_timeout", err)
-	}
+	m, err = r.untilUnblocked(ctx, tx, step)
 	if m == nil || err != nil {
 		return nil, err
 	}

@@ -9,9 +9,9 @@ import (
 
 // Print is for a DBA who reviews and runs each change of a schema. It writes the SQL that migrates
 // a schema up or down between two versions. For a new schema, from is 0 and to is [Version]. Each
-// migration is one transaction and includes the bookkeeping that [Check] reads. It waits for locks
-// as [Up] does, and refuses to run after an earlier migration of the script has failed. For goose
-// or golang-migrate, use [Tool.Print].
+// migration is one transaction and includes the bookkeeping that [Check] reads. It waits for each
+// lock at most 4 seconds, or for the session's lock_timeout, and unlike [Up] it does not try again. It
+// refuses to run after an earlier migration of the script has failed. For goose or golang-migrate, use [Tool.Print].
 //
 // The script does not skip applied migrations. If it fails halfway, read the version from
 // "semel migrate status", and print the rest from there, with the command's flag -from.
@@ -78,7 +78,7 @@ func printDown(b *strings.Builder, m Migration, schemaName string) {
 
 // lockStatement returns the SQL that takes the advisory lock of [Up], and then limits the waits for tables.
 func lockStatement(schemaName string) string {
-	return fmt.Sprintf("SELECT pg_advisory_xact_lock(%d);\n%s;", lockKey(schemaName), boundWaits)
+	return fmt.Sprintf("SELECT pg_advisory_xact_lock(%d);\n%s;", lockKey(schemaName), boundWaits(longestWait))
 }
 
 // refusal returns a statement that keeps the migrations of a script in order. psql continues after an

@@ -15,6 +15,7 @@ import (
 // The files behave as [Up] and [Down] do. Each migration has its own transaction,
 // takes the same lock, and records its version for [Check]. It does nothing if its
 // work is done already, so you can mix a tool with [Up], and rerun a file that failed.
+// A file waits for locks as the script of [Print] does.
 type Tool string
 
 // The supported tools.
