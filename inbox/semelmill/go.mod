@@ -6,7 +6,7 @@ require (
 	github.com/ThreeDotsLabs/watermill v1.2.0
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/rabbitmq/amqp091-go v1.16.0
-	github.com/semel-go/semel v0.0.0-20270108120635-4557ff3b5fb2
+	github.com/semel-go/semel v0.0.0-20270110022218-b6638a821017
 	github.com/stretchr/testify v1.12.1
 )
 

@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/prometheus/client_golang v1.25.0
-	github.com/semel-go/semel v0.0.0-20270108120635-4557ff3b5fb2
+	github.com/semel-go/semel v0.0.0-20270110022218-b6638a821017
 	github.com/stretchr/testify v1.12.1
 )
 

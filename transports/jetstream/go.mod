@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/nats-io/nats.go v1.56.0
-	github.com/semel-go/semel v0.0.0-20270108120635-4557ff3b5fb2
+	github.com/semel-go/semel v0.0.0-20270110022218-b6638a821017
 	github.com/stretchr/testify v1.12.1
 	golang.org/x/sync v0.23.0
 )

@@ -7,7 +7,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/sqs v1.53.0
 	github.com/aws/smithy-go v1.28.9
 	github.com/jackc/pgx/v5 v5.14.1
-	github.com/semel-go/semel v0.0.0-20270108120635-4557ff3b5fb2
+	github.com/semel-go/semel v0.0.0-20270110022218-b6638a821017
 	github.com/stretchr/testify v1.12.1
 	go.uber.org/goleak v1.3.0
 	golang.org/x/sync v0.23.0
