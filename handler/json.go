@@ -35,10 +35,11 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 //   - null, unless T is a map, a slice or an interface.
 //   - An object with keys of which none fits the struct T, and likewise a list for a slice of structs.
 //     That also holds for a nested struct that is no pointer, if the whole value stays empty.
-//     A map takes any keys. So does a type with its own UnmarshalJSON, and a struct whose fields are all
-//     pointers, because h sees which of them are nil.
+//     A map takes any keys. So does a type with its own UnmarshalJSON or, since Go 1.27, UnmarshalJSONFrom.
+//     A struct whose fields are all pointers does too, because h sees which of them are nil.
 //   - An unknown key that differs only in case, "_" and "-" from a missing field with a JSON tag, at any
-//     depth. An example is amountCents for amount_cents.
+//     depth. An example is amountCents for amount_cents. If the field is a pointer, a leading "_" makes
+//     another name, so MongoDB's _id is no misspelling of id.
 //   - The envelope of a CloudEvent, of SNS or of EventBridge, if the struct has no field for its content.
 //     [Message.ReadHeaders] says when a CloudEvent keeps its envelope.
 //

@@ -324,6 +324,28 @@ func TestJSON_KeyInAnotherSpelling(t *testing.T) {
 	})
 }
 
+// A document of MongoDB has the key _id, and lacks the optional field id. Beside a pointer, which shows the
+// handler that its key is missing, a leading underscore makes another name.
+func TestJSON_KeyWithLeadingUnderscore(t *testing.T) {
+	t.Parallel()
+
+	type document struct {
+		ID      *string `json:"id"`
+		Version *int    `json:"__v"`
+		Cents   *int    `json:"amount_cents"`
+	}
+	runFitCases(t, []fitCase{
+		{name: "InThePayload", h: decodes[document](), payload: `{"_id":"65f0","amount_cents":1}`},
+		{name: "InTheTag", h: decodes[document](), payload: `{"v":1,"_v":1,"amount_cents":1}`},
+
+		{name: "BesideAMisspelling", h: decodes[document](), payload: `{"_id":"65f0","amountCents":4242}`, refusal: `field "amount_cents"`},
+		{name: "Trailing", h: decodes[document](), payload: `{"id_":"4242"}`, refusal: `field "id"`},
+		{name: "InBoth", h: decodes[document](), payload: `{"__v_":4242}`, refusal: `field "__v"`},
+		{name: "NoPointer", h: decodes[booking](), payload: `{"_id":"4242","cents":1}`, refusal: `field "id"`},
+		{name: "InAnEmbeddedPointer", h: decodes[struct{ *booking }](), payload: `{"_id":"4242"}`, refusal: `field "id"`},
+	})
+}
+
 // A payment arrives in the envelope of SNS or EventBridge, whose own Type or id fits the struct.
 // The handler runs only if it reads the envelope's content, or if the envelope has none.
 func TestJSON_EnvelopesOfAWS(t *testing.T) {

@@ -145,10 +145,11 @@ func (s *shape) checkFields(c *cursor, isEmpty bool) error {
 	var hasKey, hasField bool
 	for c.more() {
 		hasKey = true
-		index, alike := s.match(c.key())
+		key := c.key()
+		index, alike := s.match(key)
 		if index < 0 {
 			for _, i := range alike {
-				seen[i].isMisspelled = true
+				seen[i].isMisspelled = seen[i].isMisspelled || s.fields[i].mayBeMeantBy(key)
 			}
 			c.value()
 			continue

@@ -46,6 +46,13 @@ type field struct {
 	rank int
 }
 
+// mayBeMeantBy reports whether a key with the same [loose] form may be a misspelling of the field's own. Beside
+// a pointer, which shows the handler that its key is missing, a leading "_" makes another name, such as MongoDB's _id.
+func (f *field) mayBeMeantBy(key []byte) bool {
+	own, other := len(f.key)-len(strings.TrimLeft(f.key, "_")), len(key)-len(bytes.TrimLeft(key, "_"))
+	return f.typ.Kind() != reflect.Pointer || own == other
+}
+
 // shapes holds the shapes within one type, which may be recursive.
 type shapes map[reflect.Type]*shape
 
