@@ -40,7 +40,10 @@ const stripeHeader = "Stripe-Signature"
 // consumer with the default retention therefore keeps its records for 32 days.
 //
 // For the events of connected accounts, use [StripeConnect]. Unless [Config.Key] is
-// set, a handler with this preset logs one warning when it receives such an event.
+// set, a handler with this preset logs one warning when it receives a snapshot event of such an
+// account. It cannot tell their thin events from those of an organisation's own accounts.
+//
+// To fetch the events of missed webhooks, see [Handler.AcceptFetched].
 //
 // Stripe may create two events with different ids for one change. To
 // deduplicate them, derive the id from key and type (inbox.Config.ID). Do this
@@ -57,12 +60,15 @@ func Stripe(secrets ...string) Preset { return stripePreset(stripe{}, secrets) }
 // event without an account has the same key as with [Stripe]. The key of an account's balance,
 // balance settings or tax settings has the form "acct_1:balance:live".
 //
+// A snapshot event names its account in the field account, and a thin event in the last part of context.
+// The thin events of an organisation's own accounts have a context too, so receive those with [Stripe].
+//
 // Some ids are unique only within an account: every account has the capability
 // card_payments. Under one key, a version guard would let the event of one account
 // supersede that of another. Source: docs.stripe.com/connect/webhooks.
 //
-// Stripe also sends the test events of connected accounts to a platform's live endpoint. Both presets
-// drop them, unless [Config.StripeSandbox] is set.
+// Stripe also sends the test events of connected accounts to a platform's live endpoint. This preset
+// drops them, unless [Config.StripeSandbox] is set. [Stripe] does so only for snapshot events.
 //
 // Its name is also "stripe", so a change from [Stripe] keeps the message ids, and duplicates are still
 // recognised. A version guard starts anew for the changed keys. So after that change, one late
@@ -95,7 +101,7 @@ func stripePreset(s stripe, secrets []string) Preset {
 type stripe struct {
 	keys []key
 
-	// connect puts the account into the key.
+	// connect puts the account into the key, and reads that of a thin event.
 	connect bool
 }
 
@@ -142,7 +148,9 @@ func (s stripe) read(_ http.Header, body []byte) event {
 		Type       text            `json:"type"`
 		Created    text            `json:"created"`
 		APIVersion text            `json:"api_version"`
+		Object     text            `json:"object"`
 		Account    text            `json:"account"`
+		Context    text            `json:"context"`
 		Livemode   json.RawMessage `json:"livemode"`
 		Data       struct {
 			Object struct {
@@ -157,19 +165,28 @@ func (s stripe) read(_ http.Header, body []byte) event {
 	if !decode(body, &e) {
 		return event{}
 	}
+
+	// A thin event names its account only in context. In an organisation that is a path, such as
+	// "acct_platform/acct_1". A snapshot event with only a context belongs to one of the organisation's own accounts.
+	account := string(e.Account)
+	if s.connect && account == "" && e.Object != "event" {
+		path := string(e.Context)
+		account = path[strings.LastIndexByte(path, '/')+1:]
+	}
+
 	found := event{id: string(e.ID), kind: string(e.Type), key: string(e.Data.Object.ID), test: string(e.Livemode) != "true"}
-	found.connectedTest = e.Account != "" && string(e.Livemode) == "false"
+	found.connectedTest = account != "" && string(e.Livemode) == "false"
 	found.variant = string(e.APIVersion)
 	if found.key == "" {
 		found.key = string(e.RelatedObject.ID)
 	}
 	if found.key == "" {
-		found.key = s.singletonKey(found, string(e.Account), string(e.Data.Object.Customer))
+		found.key = s.singletonKey(found, account, string(e.Data.Object.Customer))
 	}
-	if s.connect && e.Account != "" && found.key != "" {
-		found.key = string(e.Account) + ":" + found.key
+	if s.connect && account != "" && found.key != "" {
+		found.key = account + ":" + found.key
 	}
-	found.keyLacksAccount = !s.connect && e.Account != ""
+	found.keyLacksAccount = !s.connect && account != ""
 	found.occurred = eventTime(string(e.Created)) // seconds, or RFC 3339 in thin events
 	return found
 }

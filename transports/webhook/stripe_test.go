@@ -20,6 +20,9 @@ func TestStripe_Accounts(t *testing.T) {
 	const (
 		connected = `{"id":"evt_1","account":"acct_1","data":{"object":{"id":"card_payments"}}}`
 		own       = `{"id":"evt_1","data":{"object":{"id":"card_payments"}}}`
+
+		thin           = `{"id":"evt_1","object":"v2.core.event","context":"acct_1","related_object":{"id":"card_payments"}}`
+		ofOrganisation = `{"id":"evt_1","object":"event","context":"acct_0","data":{"object":{"id":"card_payments"}}}`
 	)
 	tests := []struct {
 		name     string
@@ -32,6 +35,10 @@ func TestStripe_Accounts(t *testing.T) {
 		{name: "Connect", preset: webhook.StripeConnect, body: connected, key: "acct_1:card_payments"},
 		{name: "ConnectWithoutAccount", preset: webhook.StripeConnect, body: own, key: "card_payments"},
 		{name: "ConnectWithoutObject", preset: webhook.StripeConnect, body: `{"id":"evt_1","account":"acct_1"}`},
+		{name: "ConnectThin", preset: webhook.StripeConnect, body: thin, key: "acct_1:card_payments"},
+		{name: "ConnectThinInAnOrganisation", preset: webhook.StripeConnect, body: strings.Replace(thin, "acct_1", "acct_0/acct_1", 1), key: "acct_1:card_payments"},
+		{name: "ConnectSnapshotOfAnOrganisation", preset: webhook.StripeConnect, body: ofOrganisation, key: "card_payments"},
+		{name: "PlainThin", preset: webhook.Stripe, body: thin, key: "card_payments"},
 		{name: "Plain", preset: webhook.Stripe, body: connected, key: "card_payments", warnings: 1},
 		{name: "PlainWithoutAccount", preset: webhook.Stripe, body: own, key: "card_payments"},
 		{name: "PlainWithOwnKey", preset: webhook.Stripe, body: connected, cfg: webhook.Config{Key: func(*handler.Message) []byte { return nil }}},
@@ -59,7 +66,10 @@ func TestStripe_Accounts(t *testing.T) {
 func TestStripe_TestEventOfAConnectedAccount(t *testing.T) {
 	t.Parallel()
 
-	const connectedTest = `"account":"acct_1","livemode":false`
+	const (
+		connectedTest = `"account":"acct_1","livemode":false`
+		thinTest      = `"object":"v2.core.event","context":"acct_1","livemode":false`
+	)
 	tests := []struct {
 		name    string
 		preset  func(secrets ...string) webhook.Preset
@@ -76,6 +86,13 @@ func TestStripe_TestEventOfAConnectedAccount(t *testing.T) {
 		{name: "NullMode", preset: webhook.StripeConnect, fields: `"account":"acct_1","livemode":null`},
 		{name: "ModeOfAnotherType", preset: webhook.StripeConnect, fields: `"account":"acct_1","livemode":"true"`},
 		{name: "OwnAccount", preset: webhook.StripeConnect, fields: `"account":null,"livemode":false`},
+
+		{name: "Thin", preset: webhook.StripeConnect, fields: thinTest, dropped: true},
+		{name: "ThinInASandbox", preset: webhook.StripeConnect, cfg: webhook.Config{StripeSandbox: true}, fields: thinTest},
+		{name: "ThinAndLive", preset: webhook.StripeConnect, fields: `"object":"v2.core.event","context":"acct_1","livemode":true`},
+		{name: "ThinOfTheOwnAccount", preset: webhook.StripeConnect, fields: `"object":"v2.core.event","context":null,"livemode":false`},
+		{name: "ThinOfAnOrganisation", preset: webhook.Stripe, fields: thinTest},
+		{name: "SnapshotOfAnOrganisation", preset: webhook.StripeConnect, fields: `"object":"event","context":"acct_0","livemode":false`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
