@@ -15,7 +15,12 @@
 // context has ended. A hook can keep using its tx and tx.Transaction.
 //
 // If a hook or an association fails, the whole Create, Save, Update or Delete is undone, as on a pool. In a
-// handler that takes a savepoint and two round trips, but only for a model with such a hook or an association.
+// handler that takes a savepoint and two round trips, but only if the model has such a hook, or if the write
+// includes an associated row. The AfterCommit callbacks that its hooks have registered are dropped with it.
+//
+// Any other write has no savepoint, so it cannot be undone if a plugin's callback refuses it after its statement.
+// That refusal aborts the transaction, as a failed statement does. If the plugin refuses it before its
+// statement, the rows that the plugin itself has written remain. To go on after either, put the write into [Run].
 //
 // # Time zones
 //

@@ -2,11 +2,13 @@ package gormtx_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"gorm.io/gorm"
 
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/gormtx"
 	"github.com/semel-go/semel/internal/testkit/repotest"
 )
@@ -101,4 +103,117 @@ func TestFrom_PlainModelNeedsNoSavepoint(t *testing.T) {
 	})))
 
 	require.ElementsMatch(t, []string{"audit", "hooked"}, inSavepoint)
+}
+
+// announcedShipment registers a callback before its INSERT, and refuses the order "x" after it.
+type announcedShipment struct {
+	OrderID   string
+	announced *[]string
+}
+
+func (announcedShipment) TableName() string { return "shipments" }
+
+func (s announcedShipment) BeforeCreate(tx *gorm.DB) error {
+	handler.CauseFrom(tx.Statement.Context).AfterCommit(func() { *s.announced = append(*s.announced, s.OrderID) })
+	return nil
+}
+
+func (s announcedShipment) AfterCreate(*gorm.DB) error {
+	if s.OrderID == "x" {
+		return repotest.ErrRefused
+	}
+	return nil
+}
+
+// One hook registers a callback, a later one refuses the write, and the handler goes on. Only the callbacks of
+// the committed rows run.
+func TestFrom_UndoneWriteDropsItsCallbacks(t *testing.T) {
+	t.Parallel()
+	s, db := setup(t)
+
+	var announced []string
+	require.Empty(t, s.Handle(t, s.Handler(func(ctx context.Context) error {
+		for _, orderID := range []string{"a", "x", "z"} {
+			_ = gormtx.From(ctx, db).Create(&announcedShipment{OrderID: orderID, announced: &announced})
+		}
+		return nil
+	})))
+
+	require.Equal(t, "az", s.TakeRows(t))
+	require.Equal(t, []string{"a", "z"}, announced)
+}
+
+// A plugin refuses the write of a model without hooks, which has no savepoint. Its row never commits, and the
+// handler can go on unless that row was already written and nothing has undone it.
+func TestFrom_RefusingPlugin(t *testing.T) {
+	t.Parallel()
+
+	const before, after = "refuse_before", "refuse_after"
+	createX := func(db *gorm.DB) error { return create("x")(db.Set(after, true)) }
+	tests := []struct {
+		name  string
+		work  func(ctx context.Context, db *gorm.DB) error
+		fails bool
+	}{
+		{name: "Create", fails: true, work: func(_ context.Context, db *gorm.DB) error { return createX(db) }},
+		{name: "Update", fails: true, work: func(_ context.Context, db *gorm.DB) error {
+			return db.Set(after, true).Model(&shipment{}).Where("true").Update("order_id", "x").Error
+		}},
+		{name: "Delete", fails: true, work: func(_ context.Context, db *gorm.DB) error {
+			return db.Set(after, true).Where("true").Delete(&shipment{}).Error
+		}},
+
+		{name: "BeforeTheStatement", work: func(_ context.Context, db *gorm.DB) error { return create("x")(db.Set(before, true)) }},
+		{name: "AfterAReadOfTheSameChain", work: func(_ context.Context, db *gorm.DB) error {
+			return db.Find(&[]shipment{}).Set(before, true).Where("true").Update("order_id", "x").Error
+		}},
+		{name: "NoRowMatches", work: func(_ context.Context, db *gorm.DB) error {
+			return db.Set(after, true).Where("false").Delete(&shipment{}).Error
+		}},
+		{name: "ModelWithAHook", work: func(_ context.Context, db *gorm.DB) error {
+			return db.Set(after, true).Create(&auditedShipment{OrderID: "x"}).Error
+		}},
+		{name: "WithinRun", work: func(ctx context.Context, db *gorm.DB) error {
+			return gormtx.Run(ctx, db, nil, func(_ context.Context, tx *gorm.DB) error { return createX(tx) })
+		}},
+		{name: "WithinTransaction", work: func(_ context.Context, db *gorm.DB) error { return db.Transaction(createX) }},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			s, db := setup(t)
+			refuseOn := func(setting string) func(*gorm.DB) {
+				return func(db *gorm.DB) {
+					if _, isSet := db.Get(setting); isSet {
+						_ = db.AddError(repotest.ErrRefused)
+					}
+				}
+			}
+			require.NoError(t, errors.Join(
+				db.Callback().Create().Before("gorm:create").Register(before, refuseOn(before)),
+				db.Callback().Update().Before("gorm:update").Register(before, refuseOn(before)),
+				db.Callback().Create().Before("gorm:after_create").Register(after, refuseOn(after)),
+				db.Callback().Update().Before("gorm:after_update").Register(after, refuseOn(after)),
+				db.Callback().Delete().Before("gorm:after_delete").Register(after, refuseOn(after)),
+			))
+			work := func(ctx context.Context) error {
+				session := gormtx.From(ctx, db)
+				require.NoError(t, create("a")(session))
+				require.ErrorIs(t, tt.work(ctx, session), repotest.ErrRefused)
+				_ = create("z")(session)
+				return nil
+			}
+
+			require.NoError(t, work(t.Context()))
+			require.Equal(t, "az", s.TakeRows(t), "on the pool")
+			failure := s.Handle(t, s.Handler(work))
+			if tt.fails {
+				require.Empty(t, s.TakeRows(t))
+				require.Contains(t, failure, "transaction cannot commit")
+				return
+			}
+			require.Empty(t, failure)
+			require.Equal(t, "az", s.TakeRows(t))
+		})
+	}
 }
