@@ -181,7 +181,17 @@ func nameIn(tag string) string {
 
 func decodesItself(t reflect.Type) bool {
 	t = reflect.PointerTo(t)
-	return t.Implements(reflect.TypeFor[json.Unmarshaler]()) || t.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	return t.Implements(reflect.TypeFor[json.Unmarshaler]()) || t.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) || decodesFromStream(t)
+}
+
+// decodesFromStream reports whether t has the method UnmarshalJSONFrom, which encoding/json calls since Go 1.27.
+// Earlier versions lack the package of its parameter, so the check cannot use the interface.
+func decodesFromStream(t reflect.Type) bool {
+	m, exists := t.MethodByName("UnmarshalJSONFrom")
+	if !exists || m.Type.NumIn() != 2 { // the first is the receiver
+		return false
+	}
+	return withoutPointer(m.Type.In(1)).PkgPath() == "encoding/json/jsontext"
 }
 
 func withoutPointer(t reflect.Type) reflect.Type {
