@@ -26,7 +26,8 @@ func authorised(ctx context.Context, tx pgx.Tx, item adyenItem, _ *handler.Messa
 	return err
 }
 
-// AdyenRoutes returns the handler for Adyen's standard webhooks.
+// AdyenRoutes returns the handler for Adyen's standard webhooks. List its type in webhook.Config.Types,
+// so that the endpoint drops all others.
 func AdyenRoutes() handler.Func {
-	return handler.Mux(map[string]handler.Func{"AUTHORISATION": handler.JSON(authorised)}, handler.Skip)
+	return handler.Mux(map[string]handler.Func{"AUTHORISATION": handler.JSON(authorised)}, nil)
 }

@@ -17,7 +17,7 @@ func SubscriptionEvents(versions dedup.Store) handler.Func {
 		"customer.subscription.created": save,
 		"customer.subscription.updated": save,
 		"customer.subscription.deleted": save,
-	}, handler.Skip)
+	}, nil)
 }
 
 type subscriptionEvent struct {
