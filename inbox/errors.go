@@ -56,7 +56,8 @@ var (
 	// handles it.
 	//
 	// After many such messages in a row, [Inbox.Process] and the methods that store return
-	// ErrTooOld instead of writing more dead letters.
+	// ErrTooOld instead of writing more dead letters. So does webhook.Handler.AcceptFetched, for each
+	// event that is older than the retention.
 	ErrTooOld = result.ErrTooOld
 
 	// ErrPooler is returned at start when a transaction pooler loses the prepared statements

@@ -1,6 +1,8 @@
 package manual_test
 
 import (
+	"encoding/json"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +15,7 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/examples/manual"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -86,4 +89,30 @@ func TestRunAPI_Downtime(t *testing.T) {
 
 	testkit.Await(t, "an accepted repeat", func() bool { return post("b") == http.StatusCreated })
 	require.Equal(t, 2, count(t, db, `orders`))
+}
+
+// After downtime, a job passes Stripe's list of events to the guide's function twice. Only the first run finds
+// missed events, and it stores the oldest first.
+func TestCatchUp(t *testing.T) {
+	t.Parallel()
+
+	db := inboxtest.Database(t)
+	in, err := inbox.New(db.Pool, "billing", handler.Skip, inbox.Config{})
+	require.NoError(t, err)
+	hook, err := webhook.NewHandler(in, webhook.Stripe("whsec_only_for_this_test"), webhook.Config{Types: []string{"invoice.paid"}})
+	require.NoError(t, err)
+	event := func(id, kind string) json.RawMessage {
+		return fmt.Appendf(nil, `{"id": %q, "type": %q, "created": %d}`, id, kind, time.Now().Unix())
+	}
+	events := []json.RawMessage{event("evt_3", "invoice.paid"), event("evt_2", "invoice.sent"), event("evt_1", "invoice.paid")}
+
+	for _, want := range []int{2, 0} {
+		missed, err := manual.CatchUp(t.Context(), hook, events)
+		require.NoError(t, err)
+		require.Equal(t, want, missed)
+	}
+
+	var first string
+	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT message_text FROM semel.inbox_messages ORDER BY seq LIMIT 1`).Scan(&first))
+	require.Equal(t, "stripe:evt_1", first)
 }

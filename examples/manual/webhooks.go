@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -31,7 +32,7 @@ func invoicePaid(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 
 // Receive listens on addr, such as ":8080", and handles the stored webhooks until ctx ends.
 func Receive(ctx context.Context, pool *pgxpool.Pool, addr, secret string) error {
-	routes := handler.Mux(map[string]handler.Func{"invoice.paid": invoicePaid}, handler.Skip)
+	routes := handler.Mux(map[string]handler.Func{"invoice.paid": invoicePaid}, nil)
 	mux := http.NewServeMux()
 	service, err := semel.New(pool, semel.Config{
 		Consumers: []semel.Consumer{{Name: "billing", Handler: routes}},
@@ -41,12 +42,27 @@ func Receive(ctx context.Context, pool *pgxpool.Pool, addr, secret string) error
 	if err != nil {
 		return err
 	}
-	hook, err := webhook.NewHandler(service.Inbox("billing"), webhook.Stripe(secret), webhook.Config{})
+	hook, err := webhook.NewHandler(service.Inbox("billing"), webhook.Stripe(secret), webhook.Config{Types: []string{"invoice.paid"}})
 	if err != nil {
 		return err
 	}
 	mux.Handle("POST /webhooks/stripe", hook)
 	return service.Run(ctx)
+}
+
+// CatchUp passes Stripe's events to the endpoint, and returns how many of them it had missed.
+// events holds the field data of all pages of GET /v1/events.
+func CatchUp(ctx context.Context, hook *webhook.Handler, events []json.RawMessage) (missed int, err error) {
+	for _, event := range slices.Backward(events) { // Stripe lists the newest first
+		outcome, err := hook.AcceptFetched(ctx, event)
+		if err != nil {
+			return missed, err
+		}
+		if outcome == handler.Stored {
+			missed++
+		}
+	}
+	return missed, nil
 }
 
 // WebhookRelay posts the events of the outbox to url.

@@ -52,6 +52,11 @@
 // Keep the inbox's MaxStoredPerKey above the number of events in a request, or that request may
 // never fit.
 //
+// # Missed webhooks
+//
+// If the provider has given up during downtime, fetch its events from its API, and pass each to
+// [Handler.AcceptFetched].
+//
 // # Responses
 //
 //	200  filtered out, or settled with any outcome; that includes a dead letter

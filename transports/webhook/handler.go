@@ -135,27 +135,23 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // receive settles the events of a verified request.
-func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte, signed time.Time) (end disposition) {
+func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte, signed time.Time) disposition {
 	var msgs []*handler.Message
 	// dropped is the report to the inbox if no event becomes a message.
 	dropped := control.Webhook{Reason: "the request holds no event", Routine: true}
 	for _, c := range h.callbacks(r, body) {
-		switch {
-		case h.cfg.RequireLive && c.event.test:
-			h.counts[notLive].Add(1)
-			dropped.Reason, dropped.Type = "RequireLive drops test events", ""
-		case c.event.connectedTest && !h.cfg.StripeSandbox:
-			h.counts[notLive].Add(1)
-			h.warnedOfTest.Do(h.logConnectedTest)
-			dropped.Reason, dropped.Type = "test events of connected accounts need StripeSandbox", ""
-		case h.ignores(c.event):
-			h.counts[ignored].Add(1)
-			h.logIgnored(ctx, c.event)
-			dropped.Reason, dropped.Type = "Types does not list the type", c.event.kind
-		default:
+		end, reason := h.filter(ctx, c.event)
+		if end == pending {
 			msgs = append(msgs, h.message(c, signed))
+			continue
+		}
+		h.counts[end].Add(1)
+		dropped.Reason, dropped.Type = reason, ""
+		if end == ignored {
+			dropped.Type = c.event.kind
 		}
 	}
+	var end disposition
 	switch {
 	case len(msgs) == 0:
 		h.report(ctx, dropped)
@@ -169,6 +165,22 @@ func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte, sig
 		h.report(ctx, control.Webhook{}) // without a Reason, the report says that the request left a message
 	}
 	return end
+}
+
+// filter returns pending if e becomes a message. Otherwise the settings drop e, and reason names the setting.
+func (h *Handler) filter(ctx context.Context, e event) (end disposition, reason string) {
+	switch {
+	case h.cfg.RequireLive && e.test:
+		return notLive, "RequireLive drops test events"
+	case e.connectedTest && !h.cfg.StripeSandbox:
+		h.warnedOfTest.Do(h.logConnectedTest)
+		return notLive, "test events of connected accounts need StripeSandbox"
+	case h.ignores(e):
+		h.logIgnored(ctx, e)
+		return ignored, "Types does not list the type"
+	default:
+		return pending, ""
+	}
 }
 
 // verify checks the signature and the signed time, and returns that time. end is pending if the request

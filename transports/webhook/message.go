@@ -19,7 +19,7 @@ const (
 )
 
 // message converts c, one event of a verified request with its headers and payload, to a message. signed is
-// the time that the provider has signed, or zero.
+// the time that the provider has signed, or zero. For a fetched event, it is the event's own time.
 func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	header, body, e := c.header, c.body, c.event
 	msg := &handler.Message{

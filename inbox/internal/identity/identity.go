@@ -25,6 +25,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/deadletters"
 )
 
+// fetchedVariant is the variant in the record of a fetched event. It tells that record from an imported one, which
+// has no fingerprint either.
+const fetchedVariant = "fetched"
+
 // Rules is the settings of inbox.Config that decide identities. It is safe for concurrent use.
 type Rules struct {
 	// ID and Fingerprint are user code, which may panic or hang. Either may be nil.
@@ -159,6 +163,9 @@ func (r *Rules) check(msg *handler.Message, n Names) attempt.Identity {
 		identity.Text = msgrow.IDText(n.id, identity.ID)
 		identity.FormerID = formerID(msg)
 		identity.Variant = r.variantOf(msg, n.fingerprint)
+		if msgrow.IsFetched(msg) { // its bytes differ from those of its webhook, and NULL turns the comparison off
+			identity.Fingerprint, identity.Variant = pgtype.Int8{}, pgtype.Text{String: fetchedVariant, Valid: true}
+		}
 		if n.alias != "" && n.alias != n.id && dedup.CheckID(n.alias) == nil {
 			identity.Alias = n.alias
 		}

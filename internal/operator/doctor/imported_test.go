@@ -26,12 +26,14 @@ func TestBareIDs(t *testing.T) {
 		name       string
 		records    []string
 		noWebhooks bool
+		hasFetched bool
 		want       []doctor.Level
 	}{
 		{name: "Bare", records: []string{bare}, want: []doctor.Level{doctor.Warning}},
 		{name: "NoWebhooks", records: []string{bare}, noWebhooks: true},
 		{name: "MessagesHaveBareIDs", records: []string{bare, `SELECT 'evt_8', 1`}},
 		{name: "OneWasResent", records: []string{bare, lowest, `SELECT 'stripe:evt_7', 1`}, want: []doctor.Level{doctor.Warning}},
+		{name: "BesideAFetchedEvent", records: []string{bare}, hasFetched: true, want: []doctor.Level{doctor.Warning}},
 		{name: "AmongWebhooks", records: []string{lowest, webhooks}, want: []doctor.Level{doctor.Warning}},
 		{name: "AmongWebhooksImportedAgain", records: []string{lowest, webhooks, lowestAgain}},
 		{name: "SequentialImportedAgain", records: []string{sequential, lowestAgain}},
@@ -47,6 +49,11 @@ func TestBareIDs(t *testing.T) {
 			for _, query := range tt.records {
 				_, err = db.Pool.Exec(t.Context(), `INSERT INTO processed_messages (consumer_id, message_id, message_text, fingerprint, outcome)
 					SELECT consumer_id($1), message_id(id), nullif(id, message_id(id)::text), fingerprint, 1 FROM (`+query+`) AS r (id, fingerprint)`, tt.name)
+				require.NoError(t, err)
+			}
+			if tt.hasFetched {
+				_, err = db.Pool.Exec(t.Context(), `INSERT INTO processed_messages (consumer_id, message_id, message_text, variant, outcome)
+					VALUES (consumer_id($1), message_id('stripe:evt_9'), 'stripe:evt_9', 'fetched', 1)`, tt.name)
 				require.NoError(t, err)
 			}
 			tx, err := db.Pool.Begin(t.Context())

@@ -1,13 +1,13 @@
 -- Returns a sample of the records of a consumer of webhooks: each id, and whether it was imported.
--- An imported record is processed, and has no fingerprint.
+-- An imported record is processed, and has no fingerprint. That of a fetched event has none either, but a variant.
 -- Hashed ids are spread evenly, but sequential UUIDs can fill one end of the index. So the sample
 -- takes $2 records from each end. The subquery hides that limit from the planner, which would
 -- sort all records while its statistics are from before the import.
 -- Locks: nothing. Index: processed_messages_pkey.
-SELECT coalesce(p.message_text, p.message_id::text), p.fingerprint IS NULL
+SELECT coalesce(p.message_text, p.message_id::text), p.fingerprint IS NULL AND p.variant IS NULL
 FROM (
     (
-        SELECT message_id, message_text, fingerprint, outcome
+        SELECT message_id, message_text, fingerprint, variant, outcome
         FROM semel.processed_messages
         WHERE consumer_id = $1
         ORDER BY message_id
@@ -15,7 +15,7 @@ FROM (
     )
     UNION
     (
-        SELECT message_id, message_text, fingerprint, outcome
+        SELECT message_id, message_text, fingerprint, variant, outcome
         FROM semel.processed_messages
         WHERE consumer_id = $1
         ORDER BY message_id DESC
