@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +19,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/release"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -64,11 +68,14 @@ func invoiceEvent(id string, age time.Duration) []byte {
 		id, time.Now().Add(-age).Unix())
 }
 
-// post delivers the webhook of an event, which has other white space and another pending_webhooks.
+// webhookOf returns the body of an event's webhook, which has other white space and another pending_webhooks.
+func webhookOf(event []byte) string {
+	return strings.NewReplacer(`_webhooks":0`, `_webhooks":2`, ",", ",\n  ").Replace(string(event))
+}
+
 func (b billing) post(t *testing.T, event []byte) {
 	t.Helper()
-	body := bytes.ReplaceAll(bytes.Replace(event, []byte(`_webhooks":0`), []byte(`_webhooks":2`), 1), []byte(","), []byte(",\n  "))
-	r := notice{body: string(body)}.unsigned()
+	r := notice{body: webhookOf(event)}.unsigned()
 	require.NoError(t, b.preset.Sign(r, time.Now()))
 	require.Equal(t, http.StatusOK, respond(b, r).Code)
 }
@@ -139,6 +146,27 @@ func TestAcceptFetched_TakesEffectOnce(t *testing.T) {
 			require.Equal(t, 1, web.count(t, "processed_messages WHERE fingerprint IS NULL AND variant = 'fetched'"))
 		})
 	}
+}
+
+// During a rolling deploy, a new job fetches events while a process of the last release receives their webhooks
+// and handles the stored messages. Each event takes effect once, whichever copy arrives first.
+func TestUpgrade_FetchedEvents(t *testing.T) {
+	t.Parallel()
+	old := release.Last.Build(t, "testdata/endpoint/main.go")
+	job := newBilling(t, newBillingDB(t), inbox.Config{}, nil)
+	postToOld := func(event []byte) {
+		output, err := exec.CommandContext(t.Context(), old, services.Postgres(t), job.db.Schema, webhookOf(event)).CombinedOutput()
+		require.NoError(t, err, "%s", output)
+	}
+	received, missed := invoiceEvent("evt_received", time.Hour), invoiceEvent("evt_missed", 20*oneDay)
+
+	require.Equal(t, handler.Stored, job.fetch(t, missed))
+	postToOld(missed)
+	postToOld(received)
+	require.Equal(t, handler.Duplicate, job.fetch(t, received))
+
+	require.Equal(t, 2, job.count(t, "effects"))
+	require.Zero(t, job.count(t, "dead_letters"))
 }
 
 // A job fetches an event whose webhook has arrived. Another webhook with that id and other content is still a mismatch.
