@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/release"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // paymentsMux is the handler of a deployment that has the route of [inboxkit.Message].
@@ -179,6 +181,33 @@ func TestRouted_IsLeftToTheProcessWithItsRoute(t *testing.T) {
 			require.Equal(t, 1, b.Effects(t, "m"))
 		})
 	}
+}
+
+// Both deployments run at once, and twenty payments fail for a while. The one without their route takes them
+// now and then, but must not keep them from the other.
+func TestRouted_BothDeploymentsRun(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setup(t)
+	var recovered atomic.Bool
+	payments := b.Inbox(t, paymentsMux(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if !recovered.Load() {
+			return handler.RetryAfter(time.Second, errors.New("the ledger is closed"))
+		}
+		return inboxkit.Effect(ctx, tx, msg)
+	}), oneQuickAttempt())
+	inboxkit.ProcessAll(t, payments, inboxkit.DistinctKeys(20)...)
+	inboxkit.Works(t, b.Inbox(t, webMux(), oneQuickAttempt()))
+	testkit.Await(t, "the web deployment's attempts", func() bool {
+		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] NOT LIKE '%unknown message type%'`) == 0
+	})
+
+	recovered.Store(true)
+	inboxkit.Works(t, payments)
+
+	testkit.AwaitWithin(t, "an empty inbox", 5*time.Minute, func() bool { return b.InboxRows(t) == 0 })
+	require.Equal(t, 20, b.Count(t, `SELECT count(*) FROM effects`))
 }
 
 // A program replays a dead letter in the deployment that lacks its route. The replay waits for another process.
