@@ -62,7 +62,8 @@ type Turn struct {
 // AskIn returns the time after which it is worth asking for a turn that is not booked. The time has jitter, or the
 // process that is closest to the database would get all turns.
 func (t Turn) AskIn() time.Duration {
-	return max(time.Until(t.From)-Lead/2-rand.N(Lead/2), time.Millisecond) //nolint:gosec // jitter
+	left := max(time.Until(t.From), 0) // for a zero turn, the subtraction below would overflow
+	return max(left-Lead/2-rand.N(Lead/2), time.Millisecond) //nolint:gosec // jitter
 }
 
 // Quota is the turns of one name.
