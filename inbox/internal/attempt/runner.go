@@ -245,11 +245,10 @@ type Identity struct {
 	IgnoresLinks bool
 
 	// FormerID, if set, is another id under which this very message may have become a dead letter. That
-	// happens for a repeated header (see repeated.go), and in the earlier release schema7. Releases are named
-	// after their schema version.
+	// happens for a repeated header (see repeated.go), and for a CloudEvent that was stored in its envelope.
 	FormerID dedup.ID
 
-	// ByPosition, if set, is the identity under which releases up to schema18 handled this very delivery.
+	// ByPosition, if set, is the identity that this very delivery has by its position. An old record may have it.
 	// See position.go.
 	ByPosition *Identity
 
