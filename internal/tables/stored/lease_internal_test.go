@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/stretchr/testify/require"
 
@@ -72,6 +73,31 @@ func TestTake_InTheOrderStored(t *testing.T) {
 	for i := range taken[1:] {
 		require.Less(t, taken[i].Seq, taken[i+1].Seq)
 	}
+}
+
+// A message has reached its route, and must then return behind an earlier row of its key. Its row gets the
+// mark, because another process may take it next.
+func TestPutBehind_WritesTheRoutedMark(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	table := New(db.Schema, time.Minute).Of(1)
+	_, err := db.Pool.Exec(t.Context(), `
+		INSERT INTO inbox_messages (consumer_id, message_id, key_hash, ready_at)
+		VALUES (1, gen_random_uuid(), 7, now() + interval '1 day'), (1, gen_random_uuid(), 7, now())`)
+	require.NoError(t, err)
+	taken, _, err := table.Take(t.Context(), db.Pool, NewOwner(), Terms{First: time.Minute, Full: time.Minute}, 10, 1<<20, nil)
+	require.NoError(t, err)
+	require.Len(t, taken, 1)
+	taken[0].MarkRouted()
+
+	b := &pgx.Batch{}
+	table.QueuePutBehind(b, taken[0], new(bool))
+	require.NoError(t, db.Pool.SendBatch(t.Context(), b).Close())
+
+	var routed bool
+	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT routed IS TRUE FROM inbox_messages WHERE ready_at IS NULL`).Scan(&routed))
+	require.True(t, routed)
 }
 
 // An operator has partitioned the inbox by consumer. The first rows of two partitions have the same ctid.
