@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -276,6 +277,48 @@ func TestRouted_CorrectProgramsGoOn(t *testing.T) {
 			require.Empty(t, b.Letters(t))
 		})
 	}
+}
+
+// A route has a prepare step, and then passes the message to an inner Mux that does not want it. The first pass
+// ends between the two without a failure, so the message must still be skipped, also after a batch.
+func TestRouted_StepBetweenTwoMuxes(t *testing.T) {
+	t.Parallel()
+
+	h := paymentsMux(inboxkit.PreparedForAnyPayload(func(context.Context, *handler.Message) error { return nil }, webMux()))
+	t.Run("Alone", func(t *testing.T) {
+		t.Parallel()
+
+		inboxkit.RequireOutcome(t, setup(t).Inbox(t, h, oneQuickAttempt()), inboxkit.Message("m"), handler.Skipped)
+	})
+	t.Run("Batch", func(t *testing.T) {
+		t.Parallel()
+
+		cfg := oneQuickAttempt()
+		cfg.MaxBatch, cfg.Workers = 10, 1
+
+		outcomes := inboxkit.ProcessAll(t, setup(t).Inbox(t, h, cfg), inboxkit.DistinctKeys(5)...)
+
+		require.Equal(t, slices.Repeat([]handler.Outcome{handler.Skipped}, 5), outcomes)
+	})
+}
+
+// A program replaces its Mux while a message waits in memory for its second attempt. The new fallback must not
+// skip that message.
+func TestRouted_RouteDisappearsBetweenAttempts(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var hasRun atomic.Bool
+	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if hasRun.Swap(true) {
+			return webMux()(ctx, tx, msg)
+		}
+		return paymentsMux(func(context.Context, pgx.Tx, *handler.Message) error { return errors.New("the ledger is closed") })(ctx, tx, msg)
+	}, inbox.Config{QuickAttempts: 2, QuickDelay: time.Millisecond})
+
+	inboxkit.RequireOutcome(t, in, inboxkit.Message("m"), handler.Dead)
+
+	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM dead_letters WHERE reason = 'unknown_type' AND routed`))
 }
 
 // A process with batches takes a routed message among unwanted ones. It skips only the unwanted ones.

@@ -163,7 +163,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	// Prepare the handler's context and its view of the transaction. See [part] for these fields.
 	p.txEnd.Context = ctx
 	p.causes[0] = &p.cause
-	p.state.causes, p.state.routed = p.causes[:], p.isRouted()
+	p.state.causes, p.state.routed = p.causes[:], p.routedBeforeAttempt()
 	p.forHandler = handlerTx{Tx: tx.Tx, txState: &p.state}
 	if tx.isBatch() {
 		p.forHandler.collections, p.forHandler.key = &tx.batch.collections, p.Message.Key

@@ -19,8 +19,17 @@ import (
 // isRouted reports whether the message has reached a route of its own, in any process.
 func (it *Item) isRouted() bool { return it.reachedRoute || it.Row != nil && it.Row.IsRouted() }
 
+// routedBeforeAttempt is like isRouted, but ignores the earlier runs of this attempt: a first pass, or a batch
+// that was undone. Such a run can end between two Muxes without a failure, so the inner one has yet to decide.
+func (it *Item) routedBeforeAttempt() bool {
+	return it.reachedRoute && it.failuresAtRoute != it.Failures.Attempts || it.Row != nil && it.Row.WasRouted()
+}
+
 func (it *Item) markRouted() {
-	it.reachedRoute = true
+	if it.reachedRoute {
+		return
+	}
+	it.reachedRoute, it.failuresAtRoute = true, it.Failures.Attempts
 	if it.Row != nil {
 		it.Row.MarkRouted()
 	}

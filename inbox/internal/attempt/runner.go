@@ -211,8 +211,10 @@ type Item struct {
 	routing twopass.Routing
 	txUse   TxUse
 
-	// reachedRoute reports that an attempt in this process has reached a route of a Mux. See routed.go.
-	reachedRoute bool
+	// reachedRoute reports that an attempt in this process has reached a route of a Mux, and failuresAtRoute
+	// counts the attempts that had failed before that one. See routed.go.
+	reachedRoute    bool
+	failuresAtRoute int
 
 	handlerTime     time.Duration
 	handlersStarted int

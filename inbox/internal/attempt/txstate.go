@@ -36,7 +36,7 @@ type txState struct {
 	// earlier one has executed SAVEPOINT.
 	batched, inherited bool
 
-	// routed reports that the message had reached a route of its own before this run, see routed.go.
+	// routed reports that the message had reached a route of its own before this attempt, see routed.go.
 	routed bool
 
 	// mu guards the fields below. They never change once returned is set, so the engine

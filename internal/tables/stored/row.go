@@ -83,6 +83,9 @@ type Row struct {
 // IsRouted reports whether the message has reached a route of its own in a handler.Mux, in any process.
 func (r *Row) IsRouted() bool { return r.wasRouted || r.reachedRoute.Load() }
 
+// WasRouted reports whether the row had that mark when it was taken.
+func (r *Row) WasRouted() bool { return r.wasRouted }
+
 // MarkRouted notes that the message has reached such a route. The statement that ends or extends the
 // lease writes that mark.
 func (r *Row) MarkRouted() { r.reachedRoute.Store(true) }
