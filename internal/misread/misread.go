@@ -18,7 +18,7 @@ const Advice = "; in a URL, percent-encode the characters @ / ? # of a password"
 
 var (
 	// hostName matches a name or an IP address, with or without a port.
-	hostName = regexp.MustCompile(`^(?:[\pL\d_.-]*|\[[[:xdigit:]:.]+(?:%[\w.-]+)?\])(?::\d+)?$|^[[:xdigit:].]*:[[:xdigit:].]*:[[:xdigit:]:.]*(?:%[\w.-]+)?$`)
+	hostName = regexp.MustCompile(`^(?:[\pL\pM\d_.-]*|\[[[:xdigit:]:.]+(?:%[\w.-]+)?\])(?::\d+)?$|^[[:xdigit:].]*:[[:xdigit:].]*:[[:xdigit:]:.]*(?:%[\w.-]+)?$`)
 
 	// credentials matches a password or a URL with a user. urlWithUser matches only the latter.
 	credentials = regexp.MustCompile(`(?i)(?:password|pwd)\s*=|://.*@`)
@@ -47,7 +47,7 @@ func URL(text string) bool {
 	if !strings.Contains(afterHost(text), "@") {
 		host = strings.TrimSuffix(host, ":") // an empty port means the default, and no password follows
 	}
-	return Host(host) || strings.Contains(u.Fragment, "@") || urlWithUser.MatchString(u.Path) || strings.Contains(text, " #")
+	return Host(host) || strings.Contains(u.Fragment, "@") || urlWithUser.MatchString(u.EscapedPath()) || strings.Contains(text, " #")
 }
 
 // BrokerURL is stricter than [URL], because a broker's path and query are simple. It also
@@ -75,8 +75,9 @@ func afterHost(text string) string {
 }
 
 // splitPassword matches a PostgreSQL URL whose host or path has the end of a password. Like libpq, pgx ends
-// the password at its first @, and finds no password if a slash comes before that.
-var splitPassword = regexp.MustCompile(`^postgres(?:ql)?://(?:[^/@]*@[^/?]*@|(?:[^/@]*@)?[^/?]*/[^?]*@[^?]*[/:])`)
+// the password at its first @, and finds no password if a slash comes before that. The last alternative
+// matches a password that begins with a slash.
+var splitPassword = regexp.MustCompile(`^postgres(?:ql)?://(?:[^/@]*@[^/?]*@|(?:[^/@]*@)?[^/?]*/[^?]*@[^?]*[/:]|[^/@]*:/[^?]*@)`)
 
 // CheckPool returns an error if pgx has misread the password in the connection string of a user's pool. It is
 // more lenient than [Database], because the pool's own dialer may accept any text as a host.

@@ -38,6 +38,9 @@ func TestURL(t *testing.T) {
 
 	for url, isMisread := range map[string]bool{
 		"https://shop.example:8443/@ann/hook?mail=a@b.example&next=https://c/d": false,
+		"https://proxy.example/to/https%3A%2F%2Fshop.example%2F%40ann":          false,
+		"https://proxy.example/to/https://shop.example/%40ann":                  false,
+		"https://दुकान.example/hook":                                            false,
 		"https://u:p@shop.example:/hook":                                        false,
 
 		"https://u:/p@shop.example/hook":          true,
@@ -57,13 +60,17 @@ func TestCheckPool(t *testing.T) {
 		"postgres://u:p?q#r@db/shop@eu":                                    false,
 		"postgres://db/shop?user=ann@corp&sslkey=/run/shop@1.service/key":  false,
 		"postgres://u:p@db?sslrootcert=/run/shop@1.service/ca.pem":         false,
+		"postgres://ann%40server:p@server.example/shop":                    false,
+		"postgres://ann:@/shop?host=/cloudsql/project:region:name":         false,
+		"postgres://u:p@db:/shop?application_name=ann@corp":                false,
 		"postgres:///shop?host=/cloudsql/project:region:name":              false,
 		"host=project:region:name user=ann@corp.iam password='a;b://c@d/'": false,
 
-		"postgres://u:/p@db/shop":         true,
-		"postgresql://u:12/p@db:5432":     true,
-		"postgres://u:p@ss@db/shop":       true,
-		"postgres://u:p@ss/word@db/shop?": true,
+		"postgres://u:/p@db?sslmode=require": true,
+		"postgres://u:/p@db/shop":            true,
+		"postgresql://u:12/p@db:5432":        true,
+		"postgres://u:p@ss@db/shop":          true,
+		"postgres://u:p@ss/word@db/shop?":    true,
 	} {
 		require.Equal(t, isMisread, misread.CheckPool(text) != nil, text)
 	}
