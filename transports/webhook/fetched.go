@@ -14,8 +14,12 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-var errNoIDInBody = errors.New("the preset finds no id in the body, so it cannot match the event with its webhook: " +
-	"pass the JSON of one event, or let the provider resend its webhook")
+var (
+	errNoIDInBody = errors.New("the preset finds no id in the body, so it cannot match the event with its webhook: " +
+		"pass the JSON of one event, or let the provider resend its webhook")
+	errTypeInHeader = errors.New("the preset reads the type from a header, which a fetched event lacks: " +
+		"replace HMACConfig.TypeHeader with Type, or let the provider resend its webhook")
+)
 
 // AcceptFetched accepts an event that you have fetched from the provider's API, in place of a webhook
 // that may have been missed. body is the JSON of one event, in the form that its webhook has. No signature is
@@ -24,17 +28,20 @@ var errNoIDInBody = errors.New("the preset finds no id in the body, so it cannot
 // The message gets the id, type, key and time of its webhook, so the event takes effect once,
 // whichever of the two arrives first. A provider formats them differently, so their contents are
 // not compared, even with inbox.Config.Fingerprint. The message has none of a request's headers, and
-// its Origin.Time is the time of the event. An inbox.Config.ID must return the same id for both.
+// its Origin.Time is the time of the event. So [Config.Key], an inbox.Config.ID and the function Events of your
+// own preset must read only the body.
 //
 // The message goes to the inbox or to [Config.Accept], with ctx and without [Config.Timeout]. The outcome is
 // usually [handler.Stored] for a missed event, and [handler.Duplicate] for any other. If [Config.Types],
 // [Config.RequireLive] or the lack of [Config.StripeSandbox] drops the event, nothing is
 // stored, and the outcome is [handler.Skipped]. [Handler.Stats] counts no fetched events.
 //
-// AcceptFetched returns an error, and stores nothing, if a duplicate could go unnoticed:
+// AcceptFetched returns an error, and stores nothing, if the event could differ from its webhook, or a duplicate
+// could go unnoticed:
 //
 //   - The id is not in the body. [GitHub], [Razorpay], [Shopify] and [StandardWebhooks] have it in a header,
-//     and [MollieClassic] and some events of [AdyenPlatform] have none.
+//     and [MollieClassic] and some events of [AdyenPlatform] have none. A CloudEvent is refused too.
+//   - The type is in a header, because [HMACConfig.TypeHeader] is set.
 //   - The event is older than the consumer's retention, or than a record that was already purged. That
 //     error wraps inbox.ErrTooOld. An event without a readable time is refused too, unless the consumer keeps
 //     its records for ever. The inbox makes these checks, and a [Storer] that replaces it does not.
@@ -81,6 +88,9 @@ func (h *Handler) readFetched(body []byte) (callback, error) {
 	id, again := found[0].event.id, h.callbacks(r, append([]byte(" "), withoutBOM(body)...))
 	if strings.TrimSpace(id) == "" || len(again) != 1 || again[0].event.id != id {
 		return callback{}, errNoIDInBody
+	}
+	if h.traits.hasTypeInHeader {
+		return callback{}, errTypeInHeader
 	}
 	return found[0], nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -87,6 +88,7 @@ func TestAcceptFetched_NeedsTheIDInTheBody(t *testing.T) {
 		{name: "StandardWebhooks", preset: webhook.StandardWebhooks(standardSecret(secret)), body: body, refusal: noID},
 		{name: "RandomID", preset: webhook.MollieClassic(secret), body: "id=tr_WDqYK6vllg", refusal: noID},
 		{name: "HashOfTheBody", preset: adyen, body: `{"type":"merchant.updated","data":{"id":"M1"}}`, refusal: noID},
+		{name: "CloudEvent", preset: webhook.StandardWebhooks(standardSecret(secret)), body: `{"specversion":"1.0","id":"7","source":"/shop","type":"paid"}`, refusal: noID},
 		{name: "Page", preset: stripe, body: `{"object":"list","data":[{"id":"evt_1"}]}`, refusal: noID},
 		{name: "BlankID", preset: stripe, body: `{"id":" "}`, refusal: noID},
 		{name: "Truncated", preset: stripe, body: `{"id":"evt_1"`, refusal: noID},
@@ -115,6 +117,49 @@ func TestAcceptFetched_NeedsTheIDInTheBody(t *testing.T) {
 			require.Empty(t, b.store.stored())
 		})
 	}
+}
+
+// A provider sends the id in the body, but the type in a header. A fetched event would take that id without a
+// type, and its webhook would then be a duplicate, so it is refused.
+func TestAcceptFetched_NeedsTheTypeInTheBody(t *testing.T) {
+	t.Parallel()
+
+	const event = `{"id":"evt_1","type":"paid"}`
+	inBody := webhook.HMACConfig{Header: "X-Signature", Secrets: []string{"example-secret-of-a-provider"}, ID: "/id", Type: "/type"}
+	inHeader := inBody
+	inHeader.Type, inHeader.TypeHeader = "", "X-Type"
+	accepting, refusing := setup(t, webhook.HMAC(inBody), webhook.Config{}), setup(t, webhook.HMAC(inHeader), webhook.Config{})
+
+	_, err := accepting.AcceptFetched(t.Context(), []byte(event))
+	require.NoError(t, err)
+	require.Equal(t, "paid", accepting.store.stored()[0].Type)
+
+	_, err = refusing.AcceptFetched(t.Context(), []byte(event))
+	require.ErrorContains(t, err, "reads the type from a header")
+	require.Empty(t, refusing.store.stored())
+}
+
+// A webhook has a header with the name of the mark of a fetched event, and the endpoint keeps that header. The
+// message does not count as fetched, so the inbox still compares its content.
+func TestAcceptFetched_SenderCannotSetTheMark(t *testing.T) {
+	t.Parallel()
+
+	preset := webhook.Stripe(fetchedSecret)
+	b := setup(t, preset, webhook.Config{})
+	_, err := b.AcceptFetched(t.Context(), []byte(body))
+	require.NoError(t, err)
+	fetched := b.store.stored()[0]
+	require.True(t, msgrow.IsFetched(fetched))
+
+	mark := fetched.Headers[0]
+	b = setup(t, preset, webhook.Config{Headers: []string{mark.Name}})
+	r := provider{}.request(t, preset, body, signedAt)
+	r.Header.Set(mark.Name, string(mark.Value))
+	require.Equal(t, http.StatusOK, b.serve(r).Code)
+
+	posted := b.store.stored()[0]
+	require.Len(t, posted.Headers.All(mark.Name), 1)
+	require.False(t, msgrow.IsFetched(posted))
 }
 
 // The destination fails, or returns no outcome. The job gets an error, so that it repeats the event.

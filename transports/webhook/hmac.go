@@ -109,6 +109,7 @@ func HMAC(cfg HMACConfig) Preset {
 	s := &hmacScheme{cfg: cfg}
 	traits := traits{
 		name: cfg.Name, signature: http.CanonicalHeaderKey(cfg.Header), types: cfg.ContentTypes, maxBody: defaultMaxBody,
+		hasTypeInHeader: cfg.TypeHeader != "",
 	}
 	for _, name := range []string{cfg.IDHeader, cfg.TypeHeader, cfg.TimestampHeader} {
 		if name != "" {

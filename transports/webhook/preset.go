@@ -76,6 +76,9 @@ type traits struct {
 	// live is set if the provider's events distinguish live mode from test mode.
 	live bool
 
+	// hasTypeInHeader is set if [HMACConfig.TypeHeader] is.
+	hasTypeInHeader bool
+
 	// isStripe is set for the presets that [Config.StripeSandbox] concerns.
 	isStripe bool
 
