@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -285,6 +287,32 @@ func TestRelay_LeavesEventsToAnArchivingPurge(t *testing.T) {
 	require.EqualValues(t, old, nightly())
 	_, ids := archived(t, dir)
 	require.Len(t, ids, old)
+}
+
+// The nightly command is upgraded before the relays, and has found no event yet. A relay of the last release
+// must leave the events to it too.
+func TestUpgrade_RelayLeavesEventsToAnArchivingPurge(t *testing.T) {
+	t.Parallel()
+
+	last := release.Last.Build(t, "testdata/purgingrelay/main.go")
+	b, log := setup(t), &testkit.Log{}
+	b.fill(t, 20) // these events are 30 days old
+	old := b.old(t)
+	deleted, err := outboxpurge.New(b.Schema).Purge(t.Context(), b.Pool, 60*24*time.Hour, outboxpurge.Config{Archive: outbox.DirectoryArchive(t.TempDir())})
+	require.NoError(t, err)
+	require.Zero(t, deleted)
+
+	b.due(t)
+	relay := exec.CommandContext(t.Context(), last, b.URL, b.Schema)
+	relay.Stderr = log
+	require.NoError(t, relay.Start())
+	t.Cleanup(func() { _ = relay.Wait() })
+	testkit.AwaitEvery(t, "the relay's purge", time.Minute+testkit.Timeout, 100*time.Millisecond, func() bool {
+		return log.Has("purge failed") || log.Has("purged old rows")
+	})
+
+	require.Equal(t, old, b.old(t))
+	require.True(t, log.Has("purge failed", "is purged to an archive"), log.String())
 }
 
 // The first purge with an archive fails before it has begun a batch. A purge without one must still leave the
