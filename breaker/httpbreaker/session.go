@@ -15,6 +15,9 @@ import (
 // forbidden, they would soon occupy all workers. So the wait also ends when the token is cleared: the provider has
 // accepted it for a request that began after the 401. That shortcut applies only to a token that is younger than
 // loginGap. An older one may lack a permission that a new one would have, or the other request may need no token.
+//
+// Forbidden requests must not wait for long while the others pass. They would gather, be refused in a row, and open
+// the breaker. So the shortcut also applies while the login limits its rate, and a failed login drops the token.
 
 // loginGap is the least time between the end of a login and the start of the next one. A token is used for that
 // time even if it is not valid, because x/oauth2 calls a token invalid 10 s before it expires.
@@ -79,7 +82,7 @@ type session struct {
 	// current is the login whose token is in use, and latest the one that has begun last. Both may be nil.
 	current, latest *login
 
-	// changed is closed when there is a new token, or the current one is cleared. It is nil until a request waits.
+	// changed is closed when a login ends, or the current token is cleared. It is nil until a request waits.
 	changed chan struct{}
 }
 
@@ -107,10 +110,11 @@ func (s *session) await(ctx context.Context, t *Transport, after refusal) (*logi
 				return l, nil
 			}
 		}
+		isHopeless := l.isLimited && l.nextAt.After(giveUp) && after.login == nil // a refused token may still be cleared
 		switch {
 		case l.err != nil && !l.isLimited: // the failure stands until the next login is due
 			return nil, l.err
-		case l.isLimited && l.nextAt.After(giveUp), !time.Now().Before(giveUp):
+		case isHopeless, !time.Now().Before(giveUp):
 			return nil, &loginWaitError{left: time.Until(l.nextAt), reason: l.err}
 		}
 		select {
@@ -141,7 +145,7 @@ func (s *session) offer(after *refusal) (_ *login, changed <-chan struct{}) {
 	if isNewer {
 		*after = refusal{l, l.refusals}
 	}
-	if l.cleared >= after.number && (isNewer || l.isNew()) {
+	if l.cleared >= after.number && (isNewer || l.isNew() || s.isLimited()) {
 		return l, s.changed
 	}
 	return nil, s.changed
@@ -169,14 +173,22 @@ func (s *session) isDue() bool {
 	return s.latest == nil || s.latest.isDone() && !time.Now().Before(s.latest.nextAt)
 }
 
-// finish ends l. If it has failed, the earlier token stays in use.
+// isLimited reports whether a rate limit holds back the next login. It is called with mu held.
+func (s *session) isLimited() bool {
+	return s.latest.isDone() && s.latest.isLimited && !s.isDue()
+}
+
+// finish ends l. The earlier token stays in use only if l has met a rate limit.
 func (s *session) finish(l *login) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l.err == nil {
+	switch {
+	case l.err == nil:
 		s.current = l
-		s.announce()
+	case !l.isLimited:
+		s.current = nil
 	}
+	s.announce()
 	close(l.done)
 }
 

@@ -320,15 +320,63 @@ func TestLogin_RateLimited(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.loginStatus.Store(http.StatusTooManyRequests)
 
-		for range 10 {
+		due := time.Now().Add(20 * time.Second)
+		for range 6 {
 			err := s.post(t.Context(), "/forbidden")
 			require.True(t, request.IsRateLimited(err) && request.IsNotSent(err), err)
 			delay, _ := handler.RetryDelay(err)
-			require.Greater(t, delay, 19*time.Second)
+			require.GreaterOrEqual(t, delay, time.Until(due))
 		}
 
 		require.NoError(t, s.post(t.Context(), "/"))
 		require.Equal(t, 2, s.requireLogins(t, time.Second))
+	})
+}
+
+// One order in ten is forbidden, and the login limits its rate. If those orders waited for it, they would later be
+// refused in a row, and open the breaker.
+func TestLogin_RateLimitedBesideForbiddenRequests(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(httpbreaker.Config{})
+		s.retryAfter = "60"
+		usual, _, _ := work(20*time.Second, func(int64) error { return s.post(t.Context(), "/") })
+		s.loginStatus.Store(http.StatusTooManyRequests)
+
+		succeeded, permanent, other := work(20*time.Second, func(n int64) error {
+			if n%10 == 0 {
+				return s.post(t.Context(), "/forbidden")
+			}
+			return s.post(t.Context(), "/")
+		})
+
+		require.LessOrEqual(t, other, 2, "only the last ones may find no later request")
+		require.Equal(t, (succeeded+permanent+other)/10, permanent+other)
+		require.Greater(t, succeeded, usual*2/3)
+		require.Equal(t, 2, s.requireLogins(t, time.Second))
+		require.Zero(t, s.breaker().Stats().Opened)
+	})
+}
+
+// The login fails after a 401. All requests then wait for it, or else the forbidden ones alone would use up their
+// attempts, or gather and later be refused in a row.
+func TestLogin_FailureDropsTheRefusedToken(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(httpbreaker.Config{})
+		require.NoError(t, s.post(t.Context(), "/"))
+		s.loginStatus.Store(http.StatusServiceUnavailable)
+		require.ErrorContains(t, s.post(t.Context(), "/forbidden"), "log in: status 503")
+
+		err := s.post(t.Context(), "/")
+
+		require.ErrorContains(t, err, "log in: status 503")
+		require.True(t, request.IsNotSent(err), err)
+		s.loginStatus.Store(0)
+		time.Sleep(time.Second)
+		require.NoError(t, s.post(t.Context(), "/"))
 	})
 }
 
