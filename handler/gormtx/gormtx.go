@@ -17,7 +17,7 @@
 // If a hook or an association fails, the whole Create, Save, Update or Delete is undone, as on a pool. In a
 // handler that takes a savepoint and two round trips, but only if the model has such a hook, or if the write
 // includes an associated row. The AfterCommit callbacks that its hooks have registered are dropped with it.
-// Those of an earlier batch of CreateInBatches are dropped only if the write is within [Run], and fails it.
+// So are those of the writes that a failed Transaction or CreateInBatches undoes.
 //
 // Any other write has no savepoint, so it cannot be undone if a plugin's callback refuses it after its statement.
 // That refusal aborts the transaction, as a failed statement does. If the plugin refuses it before its

@@ -53,6 +53,7 @@ func Install(db *gorm.DB) (*Plugin, error) {
 		callbacks.Update().Before("*").Register(pluginName, check),
 		callbacks.Delete().Before("*").Register(pluginName, check),
 		callbacks.Raw().Before("*").Register(pluginName, check),
+		callbacks.Raw().After("gorm:raw").Register(pluginName+":nested", followNestedTransactions),
 		callbacks.Row().Before("*").Register(pluginName, p.checkRow),
 		installSavepoints(db),
 	)
@@ -114,9 +115,13 @@ type sessionMark struct {
 
 	// open is set during a write that has a savepoint.
 	open *savepoint
+
+	// nested is shared with the sessions that derive from this one. markSession creates it.
+	nested nestedTransactions
 }
 
 func markSession(session *gorm.DB, mark sessionMark) {
+	mark.nested = nestedTransactions{}
 	plugins := map[string]gorm.Plugin{}
 	maps.Copy(plugins, session.Plugins)
 	plugins[pluginName] = mark

@@ -143,6 +143,33 @@ func TestFrom_UndoneWriteDropsItsCallbacks(t *testing.T) {
 	require.Equal(t, []string{"a", "z"}, announced)
 }
 
+// GORM undoes several writes with a savepoint of its own, and the handler goes on. Their callbacks do not run.
+func TestFrom_UndoneTransactionDropsItsCallbacks(t *testing.T) {
+	t.Parallel()
+	s, db := setup(t)
+
+	var announced []string
+	shipments := func(first, second string) []announcedShipment {
+		return []announcedShipment{{OrderID: first, announced: &announced}, {OrderID: second, announced: &announced}}
+	}
+	require.Empty(t, s.Handle(t, s.Handler(func(ctx context.Context) error {
+		session := gormtx.From(ctx, db)
+		require.NoError(t, session.CreateInBatches(shipments("a", "b"), 1).Error)
+		require.ErrorIs(t, session.CreateInBatches(shipments("undone", "x"), 1).Error, repotest.ErrRefused)
+		return session.Transaction(func(tx *gorm.DB) error {
+			require.NoError(t, tx.Create(shipments("c", "d")).Error)
+			require.ErrorIs(t, tx.Transaction(func(tx *gorm.DB) error {
+				require.NoError(t, tx.Create(shipments("undone", "undone")).Error)
+				return repotest.ErrRefused
+			}), repotest.ErrRefused)
+			return nil
+		})
+	})))
+
+	require.Equal(t, "abcd", s.TakeRows(t))
+	require.Equal(t, []string{"a", "b", "c", "d"}, announced)
+}
+
 // A plugin refuses the write of a model without hooks, which has no savepoint. Its row never commits, and the
 // handler can go on unless that row was already written and nothing has undone it.
 func TestFrom_RefusingPlugin(t *testing.T) {
