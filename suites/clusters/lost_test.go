@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/tables/lostcommits"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/suites/clusters"
 )
 

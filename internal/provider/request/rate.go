@@ -62,7 +62,8 @@ type Turn struct {
 // AskIn returns the time after which it is worth asking for a turn that is not booked. The time has jitter, or the
 // process that is closest to the database would get all turns.
 func (t Turn) AskIn() time.Duration {
-	left := max(time.Until(t.From), 0) // for a zero turn, the subtraction below would overflow
+	// The subtraction would overflow for a zero turn, whose time is centuries ago.
+	left := max(time.Until(t.From), 0)
 	return max(left-Lead/2-rand.N(Lead/2), time.Millisecond) //nolint:gosec // jitter
 }
 
