@@ -101,7 +101,7 @@ func (c *consumer) prepare(ctx context.Context, i invoice, msg *handler.Message)
 // call builds a step function for each message, because the options depend on it.
 func (c *consumer) call(ctx context.Context, i provider.Invoice, msg *handler.Message) (calls.Optional, error) {
 	n, options := wire.CopyOf(msg), c.client.options(msg.Type, i)
-	create := c.client.create(msg.Type, func() { c.cancelSome(ctx, i.Number, n) })
+	create := c.cancellingSome(n, msg.Type)
 	if wire.IsUnconditional(n) {
 		result, err := calls.Step(c.ledger, wire.CallStep, create, options)(ctx, i, msg)
 		return calls.Optional{Called: true, Result: result}, err
@@ -114,11 +114,19 @@ func (c *consumer) isOpen(ctx context.Context, i provider.Invoice) (open bool, e
 	return open, err
 }
 
-// cancelSome cancels every third order at the worst time: while the provider has its request.
-// If that fails, the order stays open, which the count accepts.
-func (c *consumer) cancelSome(ctx context.Context, number string, n int) {
-	if n%3 == 0 {
-		_, _ = c.pool.Exec(ctx, `INSERT INTO cancelled (number) VALUES ($1) ON CONFLICT DO NOTHING`, number)
+// cancellingSome returns the call of message n. It cancels every third order at the worst time: while the provider
+// has its request. If the provider refuses the token of that request, the call is rightly left out. So every sixth
+// order is cancelled after its invoice was made, and even a short run has cancellations that come too late.
+func (c *consumer) cancellingSome(n int, kind string) func(context.Context, string, provider.Invoice) ([]byte, error) {
+	return func(ctx context.Context, key string, i provider.Invoice) ([]byte, error) {
+		cancelIf := func(isChosen bool) {
+			if isChosen { // if this fails, the order stays open, which the count accepts
+				_, _ = c.pool.Exec(context.WithoutCancel(ctx), `INSERT INTO cancelled (number) VALUES ($1) ON CONFLICT DO NOTHING`, i.Number)
+			}
+		}
+		receipt, err := c.client.create(kind, func() { cancelIf(n%3 == 0) })(ctx, key, i)
+		cancelIf(err == nil && n%6 == 2)
+		return receipt, err
 	}
 }
 
