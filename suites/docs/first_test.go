@@ -56,7 +56,7 @@ func newDatabase(t *testing.T) string {
 	t.Helper()
 	base, err := url.Parse(services.Postgres(t))
 	if err != nil || !strings.HasPrefix(base.Scheme, "postgres") {
-		t.Skip("SKIPPED, PROVES NOTHING: SEMEL_TEST_DATABASE_URL is not in URL form")
+		services.Unsuitable(t, "SEMEL_TEST_DATABASE_URL is not in URL form")
 	}
 	admin, err := pgx.Connect(t.Context(), base.String())
 	require.NoError(t, err)
@@ -65,7 +65,7 @@ func newDatabase(t *testing.T) string {
 	var pg *pgconn.PgError
 	if errors.As(err, &pg) && pg.Code == "42501" {
 		require.NoError(t, admin.Close(t.Context()))
-		t.Skip("SKIPPED, PROVES NOTHING: the role of SEMEL_TEST_DATABASE_URL may not create databases")
+		services.Unsuitable(t, "the role of SEMEL_TEST_DATABASE_URL may not create databases")
 	}
 	require.NoError(t, err)
 	t.Cleanup(func() {
