@@ -32,7 +32,7 @@ func TestCause_ReadsOnlyTheListedLetters(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 300)
+	b.insertLetters(t, 300)
 	b.Exec(t, `UPDATE dead_letters SET key = convert_to(repeat('k', 100000), 'UTF8')`)
 	var received atomic.Int64
 	config := b.Pool.Config()

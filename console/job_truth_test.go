@@ -26,8 +26,8 @@ func (p *page) omits(texts ...string) *page {
 	return p
 }
 
-// plantLetters writes n open dead letters of one cause.
-func (b *testBundle) plantLetters(t *testing.T, n int) {
+// insertLetters writes n open dead letters of one cause.
+func (b *testBundle) insertLetters(t *testing.T, n int) {
 	t.Helper()
 	require.NoError(t, b.Inbox.Ready(t.Context()))
 	b.Exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, reason, errors, payload)
@@ -65,7 +65,7 @@ func TestCause_DiscardWarnsOfTimers(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 10_001)
+	b.insertLetters(t, 10_001)
 	ann := b.visit(t, "ann")
 	ann.cause().omits("its series ends")
 
@@ -82,7 +82,7 @@ func TestJob_ConsumerIsAway(t *testing.T) {
 
 	for _, paused := range []bool{true, false} {
 		b := setup(t)
-		b.plantLetters(t, 300)
+		b.insertLetters(t, 300)
 		consumers := inboxstore.New(b.Schema)
 		if paused {
 			_, err := consumers.Pause(t.Context(), b.Pool, "shipping", "ben", "")
@@ -107,7 +107,7 @@ func TestJob_PurgedLetters(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 2)
+	b.insertLetters(t, 2)
 	job := b.visit(t, "ann").cause().press("Replay all").await("2 queued")
 
 	b.Exec(t, `DELETE FROM inbox_messages; DELETE FROM dead_letters`)
@@ -136,7 +136,7 @@ func TestJob_SaysWhereItsLettersAre(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
-		b.plantLetters(t, 75)
+		b.insertLetters(t, 75)
 		b.Fixed.Store(true)
 		b.Work(t)
 		jobs := dlqjobs.New(b.Schema)
@@ -170,7 +170,7 @@ func TestJob_RecordsWhoDidWhat(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	b.plantLetters(t, 60)
+	b.insertLetters(t, 60)
 	b.Fixed.Store(true)
 	_, replica := serve(t, b.Pool, console.Config{Schema: b.Schema, Authorize: consoletest.Authorize})
 	b.visit(t, "ann").cause().press("Replay all", "rate", "1")
@@ -193,7 +193,7 @@ func TestJob_ContinueCountsOpenLetters(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	b.plantLetters(t, 70)
+	b.insertLetters(t, 70)
 	ann := b.visit(t, "ann")
 	ann.cause().press("Replay all", "rate", "1").press("Stop")
 
@@ -208,7 +208,7 @@ func TestCause_PartlyAssigned(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 45)
+	b.insertLetters(t, 45)
 	b.Exec(t, `UPDATE dead_letters SET owner = 'ann' WHERE id <= 9`)
 	ben := b.visit(t, "ben")
 
@@ -266,7 +266,7 @@ func TestJob_StatesItsBound(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 400)
+	b.insertLetters(t, 400)
 
 	cause := b.visit(t, "ann").cause().says(http.StatusOK, "It stops once 10 have failed again", "100 messages at the default speed")
 
@@ -279,7 +279,7 @@ func TestJob_OutlastsItsConnection(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	b.plantLetters(t, 60)
+	b.insertLetters(t, 60)
 	b.Fixed.Store(true)
 	b.Work(t)
 	b.Exec(t, `CREATE SEQUENCE drops;
@@ -297,7 +297,7 @@ func TestJob_SaysWhyItWasInterrupted(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 2)
+	b.insertLetters(t, 2)
 	b.Exec(t, `ALTER TABLE dead_letter_jobs ADD CONSTRAINT frozen_for_audit CHECK (started = 0)`)
 	ann := b.visit(t, "ann")
 

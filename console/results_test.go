@@ -51,8 +51,8 @@ func TestProblem_KeepsTypedText(t *testing.T) {
 	cause.do(http.MethodPost, action, values).says(http.StatusServiceUnavailable, note)
 }
 
-// plantEvents writes n events of an aggregate. They are pending, unless set changes them.
-func (b *testBundle) plantEvents(t *testing.T, aggregateType, id string, n int, set string) {
+// insertEvents writes n events of an aggregate. They are pending, unless set changes them.
+func (b *testBundle) insertEvents(t *testing.T, aggregateType, id string, n int, set string) {
 	t.Helper()
 	b.Exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, source)
 		SELECT gen_random_uuid(), $1::text, $2::text, $1 || '.changed', 'new' FROM generate_series(1, $3::int)`, aggregateType, id, n)
@@ -78,7 +78,7 @@ func TestMessage_HeadingComesFromAllRows(t *testing.T) {
 			b.Exec(t, handled)
 			ann := b.visit(t, "ann")
 			blocker := b.Quarantine(t, "42", "message too large")
-			b.plantEvents(t, "order", "42", 130, "")
+			b.insertEvents(t, "order", "42", 130, "")
 			ann.get("message?q=42").says(http.StatusOK, "42: an event is quarantined", "message too large", "At least 100 events are not published")
 
 			b.Exec(t, `UPDATE outbox SET correlation_id = 'req-9' WHERE seq = (SELECT max(seq) FROM outbox)`)
@@ -96,7 +96,7 @@ func TestMessage_OldOpenLetter(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantLetters(t, 131)
+	b.insertLetters(t, 131)
 	b.Exec(t, `UPDATE dead_letters SET key = 'cus_7'; UPDATE dead_letters SET state = 'resolved', resolved_at = now() WHERE id > 1`)
 
 	b.visit(t, "ann").get("message?q=cus_7").says(http.StatusOK, "cus_7: “shipping” has given up", "Dead letter 1 of")
@@ -107,8 +107,8 @@ func TestMessage_AggregatesWithOneID(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.plantEvents(t, "order", "42", 1, `, published_at = now()`)
-	b.plantEvents(t, "customer", "42", 1, `, quarantined_at = now()`)
+	b.insertEvents(t, "order", "42", 1, `, published_at = now()`)
+	b.insertEvents(t, "customer", "42", 1, `, quarantined_at = now()`)
 
 	both := b.visit(t, "ann").get("message?q=42").says(http.StatusOK, "Several aggregates have this id", "of order 42", "of customer 42")
 
@@ -122,7 +122,7 @@ func TestSearch_FindsWhatPagesPrint(t *testing.T) {
 
 	b := setup(t)
 	b.Delay(t, 1, 2, "no tariff for %s today")
-	b.plantLetters(t, 1)
+	b.insertLetters(t, 1)
 	b.Exec(t, `UPDATE dead_letters SET errors = '{no tariff for order-9 today}'`)
 	b.LoseAnswer(t, 3)
 	b.Exec(t, `UPDATE calls SET idempotency_key = 'charge-7f3'`)

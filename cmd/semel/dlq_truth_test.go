@@ -20,8 +20,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// plantLetters returns a database in which "shipping" has n open dead letters with one reason.
-func plantLetters(t *testing.T, n int, reason string) *pgtest.DB {
+// insertLetters returns a database in which "shipping" has n open dead letters with one reason.
+func insertLetters(t *testing.T, n int, reason string) *pgtest.DB {
 	t.Helper()
 	db := pgtest.New(t)
 	valueOf(t, db, `INSERT INTO consumers (id, name) VALUES (consumer_id('shipping'), 'shipping')`)
@@ -35,7 +35,7 @@ func plantLetters(t *testing.T, n int, reason string) *pgtest.DB {
 func TestDLQ_ReplayOfMismatchesWarns(t *testing.T) {
 	t.Parallel()
 
-	db := plantLetters(t, 2, "mismatch")
+	db := insertLetters(t, 2, "mismatch")
 
 	for _, command := range []string{"dlq replay 1", "dlq replay -consumer shipping -try 1"} {
 		require.Contains(t, transcript(t, db, command), "warning: A replay may repeat an effect", command)
@@ -48,7 +48,7 @@ func TestDLQ_CountsAgreeWithTheVerdict(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	db := plantLetters(t, 6, "exhausted")
+	db := insertLetters(t, 6, "exhausted")
 	in := scenes.NewInbox(t, db, inbox.Config{}, func(*handler.Message) error { return errors.New("busy") })
 	ended := make(chan error, 1)
 	go func() { ended <- in.Work(t.Context()) }()
@@ -65,7 +65,7 @@ func TestDLQ_ReplayWaitsForItsConsumer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	db := plantLetters(t, 30, "exhausted")
+	db := insertLetters(t, 30, "exhausted")
 	var stderr testkit.Log
 	cmd := program(t.Context(), db.URL, "dlq", "replay", "-consumer", "shipping", "-yes", "-schema", db.Schema)
 	cmd.Stderr = &stderr
@@ -82,7 +82,7 @@ func TestDLQ_ResumeByAnotherOperator(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	db := plantLetters(t, 9, "exhausted")
+	db := insertLetters(t, 9, "exhausted")
 	transcript(t, db, "dlq replay -consumer shipping -try 1 -try-wait 1ms -by ann -yes")
 	valueOf(t, db, `UPDATE dead_letters SET state = 'resolved', resolved_at = now() WHERE id <= 6`)
 
@@ -96,7 +96,7 @@ func TestDLQ_DiscardWithANote(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	db := plantLetters(t, 4, "exhausted")
+	db := insertLetters(t, 4, "exhausted")
 	application := asRole(t, db, "-application")
 
 	require.Contains(t, transcript(t, db, "dlq discard 1 -yes -why \xff"), "-why: a note is text of at most 1000 characters")
@@ -114,7 +114,7 @@ func TestInbox_CommandsNameAHaltedConsumer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	db := plantLetters(t, 0, "")
+	db := insertLetters(t, 0, "")
 	valueOf(t, db, `UPDATE consumers SET paused_at = now()`)
 	valueOf(t, db, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at, errors, waits_for, waits_since)
 		SELECT consumer_id('shipping'), gen_random_uuid(), now() + interval '1 h', '{busy}', account, since
@@ -132,7 +132,7 @@ func TestStatus_AgreesWithTheOverview(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	db := plantLetters(t, 0, "")
+	db := insertLetters(t, 0, "")
 	valueOf(t, db, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail')`)
 	valueOf(t, db, `INSERT INTO dead_letters (consumer_id, message_id, reason, errors)
 		SELECT consumer_id(name), gen_random_uuid(), 'permanent', ARRAY[error]

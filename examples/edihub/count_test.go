@@ -32,36 +32,36 @@ func TestCountMessages(t *testing.T) {
 
 	tests := []struct {
 		name          string
-		plant         string
+		damage        string
 		lost, doubled int64
 	}{
 		{name: "NothingWrong"},
-		{name: "EventLost", plant: `DELETE FROM semel.outbox WHERE aggregateid = 'm1'`, lost: 1},
-		{name: "EventNotPublished", plant: `UPDATE semel.outbox SET published_at = NULL WHERE aggregateid = 'm1'`, lost: 1},
-		{name: "DocumentLost", plant: `DELETE FROM documents WHERE interchange = 'm1'`, lost: 1},
-		{name: "DeadLetterLost", plant: `DELETE FROM semel.dead_letters WHERE reason = 'permanent'`, lost: 1},
-		{name: "CopyLost", plant: `DELETE FROM archived WHERE interchange = 'm3'`, lost: 1},
-		{name: "CopyUnreadable", plant: `UPDATE archived SET object = 'gone.edi' WHERE interchange = 'm3'`, lost: 1},
-		{name: "CopyAltered", plant: `UPDATE archived SET sha256 = 'other' WHERE interchange = 'm3'`, lost: 1},
-		{name: "MDNWithoutJournal", plant: `DELETE FROM interchanges WHERE id = 'm1'; DELETE FROM semel.outbox WHERE aggregateid = 'm1';
+		{name: "EventLost", damage: `DELETE FROM semel.outbox WHERE aggregateid = 'm1'`, lost: 1},
+		{name: "EventNotPublished", damage: `UPDATE semel.outbox SET published_at = NULL WHERE aggregateid = 'm1'`, lost: 1},
+		{name: "DocumentLost", damage: `DELETE FROM documents WHERE interchange = 'm1'`, lost: 1},
+		{name: "DeadLetterLost", damage: `DELETE FROM semel.dead_letters WHERE reason = 'permanent'`, lost: 1},
+		{name: "CopyLost", damage: `DELETE FROM archived WHERE interchange = 'm3'`, lost: 1},
+		{name: "CopyUnreadable", damage: `UPDATE archived SET object = 'gone.edi' WHERE interchange = 'm3'`, lost: 1},
+		{name: "CopyAltered", damage: `UPDATE archived SET sha256 = 'other' WHERE interchange = 'm3'`, lost: 1},
+		{name: "MDNWithoutJournal", damage: `DELETE FROM interchanges WHERE id = 'm1'; DELETE FROM semel.outbox WHERE aggregateid = 'm1';
 			DELETE FROM documents WHERE interchange = 'm1'; DELETE FROM archived WHERE interchange = 'm1'`, lost: 1},
-		{name: "WrongMDN", plant: `UPDATE partner_mdns SET mdn = 'other' WHERE id = 'm1'`, lost: 1},
-		{name: "DuplicateMDN", plant: `INSERT INTO partner_mdns (id, mdn) VALUES ('m1', 'mdn')`, doubled: 1},
-		{name: "ConflictingMDNs", plant: `INSERT INTO partner_mdns (id, mdn) VALUES ('m1', 'other')`, lost: 1, doubled: 1},
-		{name: "JournaledTwice", plant: `INSERT INTO interchanges SELECT * FROM interchanges WHERE id = 'm1'`, doubled: 1},
-		{name: "TwoEvents", plant: event, doubled: 1},
-		{name: "TwoDocuments", plant: `INSERT INTO documents (interchange, event, document) VALUES ('m1', 'e1', '{}')`, doubled: 1},
-		{name: "DocumentAndDeadLetter", plant: `INSERT INTO documents (interchange, event, document) VALUES ('m3', 'e3', '{}')`, doubled: 1},
-		{name: "TwoCopies", plant: `INSERT INTO archived SELECT * FROM archived WHERE interchange = 'm1'`, doubled: 1},
-		{name: "EventWithoutMessage", plant: strings.Replace(event, "m1", "m9", 1), doubled: 1},
-		{name: "LostAndDoubled", plant: `UPDATE documents SET interchange = 'm2'`, lost: 1, doubled: 1},
+		{name: "WrongMDN", damage: `UPDATE partner_mdns SET mdn = 'other' WHERE id = 'm1'`, lost: 1},
+		{name: "DuplicateMDN", damage: `INSERT INTO partner_mdns (id, mdn) VALUES ('m1', 'mdn')`, doubled: 1},
+		{name: "ConflictingMDNs", damage: `INSERT INTO partner_mdns (id, mdn) VALUES ('m1', 'other')`, lost: 1, doubled: 1},
+		{name: "JournaledTwice", damage: `INSERT INTO interchanges SELECT * FROM interchanges WHERE id = 'm1'`, doubled: 1},
+		{name: "TwoEvents", damage: event, doubled: 1},
+		{name: "TwoDocuments", damage: `INSERT INTO documents (interchange, event, document) VALUES ('m1', 'e1', '{}')`, doubled: 1},
+		{name: "DocumentAndDeadLetter", damage: `INSERT INTO documents (interchange, event, document) VALUES ('m3', 'e3', '{}')`, doubled: 1},
+		{name: "TwoCopies", damage: `INSERT INTO archived SELECT * FROM archived WHERE interchange = 'm1'`, doubled: 1},
+		{name: "EventWithoutMessage", damage: strings.Replace(event, "m1", "m9", 1), doubled: 1},
+		{name: "LostAndDoubled", damage: `UPDATE documents SET interchange = 'm2'`, lost: 1, doubled: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			s := program.Schema(t, tablesSQL)
 			s.Exec(t, correctState)
-			s.Exec(t, tt.plant)
+			s.Exec(t, tt.damage)
 			dir := t.TempDir()
 			for _, name := range []string{"1.edi", "2.edi", "3.edi"} {
 				require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("copy"), 0o600))

@@ -40,7 +40,7 @@ func TestCountOrders(t *testing.T) {
 
 	tests := []struct {
 		name                   string
-		plant                  string          // SQL that corrupts the tables
+		damage                 string          // SQL that corrupts the tables
 		also                   *provider.Entry // extra effect at a provider
 		missing, lost, doubled int64
 	}{
@@ -48,20 +48,20 @@ func TestCountOrders(t *testing.T) {
 		{name: "TwoInvoices", also: &provider.Entry{Kind: provider.Made, Number: "INV-o1", ID: "i4"}, doubled: 1},
 		{name: "TwoCreditNotes", also: &provider.Entry{Kind: provider.Made, Number: "CN-o2", ID: "i4"}, doubled: 1},
 		{name: "UnexpectedCreditNote", also: &provider.Entry{Kind: provider.Made, Number: "CN-o1", ID: "i4"}, doubled: 1},
-		{name: "RequestedTwice", plant: `INSERT INTO invoice_requests SELECT * FROM invoice_requests WHERE number = 'INV-o1'`, doubled: 1},
-		{name: "ChargedTwice", plant: `INSERT INTO payments VALUES ('o1', 'PAID')`, doubled: 1},
-		{name: "NoInvoice", plant: `DELETE FROM provider_effects WHERE number = 'INV-o1'`, missing: 1},
-		{name: "NoInvoiceNorRequest", plant: `DELETE FROM provider_effects WHERE number = 'INV-o1'; DELETE FROM invoice_requests WHERE number = 'INV-o1'`, missing: 1},
-		{name: "NoCreditNote", plant: `DELETE FROM provider_effects WHERE number = 'CN-o2'`, lost: 1},
-		{name: "NoDeadLetter", plant: `DELETE FROM semel.dead_letters WHERE message_text = 'INV-o3'`, missing: 1},
-		{name: "NoWaitingMessage", plant: `DELETE FROM semel.inbox_messages`, lost: 1},
-		{name: "NotMarkedSent", plant: `UPDATE invoice_requests SET provider_id = NULL, status = 'PENDING' WHERE number = 'INV-o1'`, lost: 1},
-		{name: "WrongProviderID", plant: `UPDATE invoice_requests SET provider_id = 'i9' WHERE number = 'INV-o1'`, lost: 1},
-		{name: "NotRequested", plant: `DELETE FROM invoice_requests WHERE number = 'INV-o2'`, lost: 1},
-		{name: "NotConfirmed", plant: `DELETE FROM orders WHERE id = 'o1'`, lost: 1},
-		{name: "NotCancelled", plant: `UPDATE orders SET status = 'CONFIRMED' WHERE id = 'o2'`, lost: 1},
-		{name: "CancelledThoughPaid", plant: `UPDATE orders SET status = 'CANCELLED' WHERE id = 'o1'`, lost: 1},
-		{name: "NotCharged", plant: `DELETE FROM payments WHERE order_id = 'o1'`, lost: 1},
+		{name: "RequestedTwice", damage: `INSERT INTO invoice_requests SELECT * FROM invoice_requests WHERE number = 'INV-o1'`, doubled: 1},
+		{name: "ChargedTwice", damage: `INSERT INTO payments VALUES ('o1', 'PAID')`, doubled: 1},
+		{name: "NoInvoice", damage: `DELETE FROM provider_effects WHERE number = 'INV-o1'`, missing: 1},
+		{name: "NoInvoiceNorRequest", damage: `DELETE FROM provider_effects WHERE number = 'INV-o1'; DELETE FROM invoice_requests WHERE number = 'INV-o1'`, missing: 1},
+		{name: "NoCreditNote", damage: `DELETE FROM provider_effects WHERE number = 'CN-o2'`, lost: 1},
+		{name: "NoDeadLetter", damage: `DELETE FROM semel.dead_letters WHERE message_text = 'INV-o3'`, missing: 1},
+		{name: "NoWaitingMessage", damage: `DELETE FROM semel.inbox_messages`, lost: 1},
+		{name: "NotMarkedSent", damage: `UPDATE invoice_requests SET provider_id = NULL, status = 'PENDING' WHERE number = 'INV-o1'`, lost: 1},
+		{name: "WrongProviderID", damage: `UPDATE invoice_requests SET provider_id = 'i9' WHERE number = 'INV-o1'`, lost: 1},
+		{name: "NotRequested", damage: `DELETE FROM invoice_requests WHERE number = 'INV-o2'`, lost: 1},
+		{name: "NotConfirmed", damage: `DELETE FROM orders WHERE id = 'o1'`, lost: 1},
+		{name: "NotCancelled", damage: `UPDATE orders SET status = 'CONFIRMED' WHERE id = 'o2'`, lost: 1},
+		{name: "CancelledThoughPaid", damage: `UPDATE orders SET status = 'CANCELLED' WHERE id = 'o1'`, lost: 1},
+		{name: "NotCharged", damage: `DELETE FROM payments WHERE order_id = 'o1'`, lost: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestCountOrders(t *testing.T) {
 				ledger = append(ledger[:len(ledger):len(ledger)], *tt.also)
 			}
 			require.NoError(t, storeEffects(t.Context(), b.Pool, map[string][]provider.Entry{variantQuery: ledger}))
-			b.Exec(t, tt.plant)
+			b.Exec(t, tt.damage)
 
 			counted, err := countOrders(t.Context(), b.Pool, b.Name, orders)
 

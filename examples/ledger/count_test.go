@@ -16,30 +16,30 @@ func TestCountEvents(t *testing.T) {
 
 	tests := []struct {
 		name                          string
-		plant                         string
+		damage                        string
 		committed                     int64 // reported commits minus stored postings
 		lost, doubled, reordered, off int64
 	}{
 		{name: "NothingWrong"},
-		{name: "Copies", plant: `INSERT INTO topic_records SELECT kind, aggregate, version, message, place + 100 FROM topic_records`},
-		{name: "EventLost", plant: `DELETE FROM topic_records WHERE ` + one, lost: 1},
-		{name: "LastEventLost", plant: `DELETE FROM topic_records WHERE kind = 'order' AND version = 2`, lost: 1},
-		{name: "AllLost", plant: `DELETE FROM topic_records`, lost: 9},
+		{name: "Copies", damage: `INSERT INTO topic_records SELECT kind, aggregate, version, message, place + 100 FROM topic_records`},
+		{name: "EventLost", damage: `DELETE FROM topic_records WHERE ` + one, lost: 1},
+		{name: "LastEventLost", damage: `DELETE FROM topic_records WHERE kind = 'order' AND version = 2`, lost: 1},
+		{name: "AllLost", damage: `DELETE FROM topic_records`, lost: 9},
 		{name: "CommitGone", committed: 1, lost: 3},
-		{name: "EventWithAnotherID", plant: `INSERT INTO topic_records SELECT kind, aggregate, version, gen_random_uuid(), place FROM topic_records WHERE ` + one, doubled: 1},
-		{name: "RolledBackYetPublished", plant: `INSERT INTO topic_records VALUES ('account', 'buyer-1', 3, 'another', 100)`, doubled: 1},
-		{name: "UnknownAccount", plant: `INSERT INTO topic_records VALUES ('account', 'unknown', 1, 'another', 100)`, doubled: 1},
-		{name: "UnknownType", plant: `UPDATE topic_records SET kind = '' WHERE ` + one, lost: 1, doubled: 1},
-		{name: "Reordered", plant: `UPDATE topic_records SET place = 100 WHERE ` + one, reordered: 1},
-		{name: "CopyOnlyReordered", plant: `INSERT INTO topic_records SELECT kind, aggregate, version, message, 100 FROM topic_records WHERE ` + one},
-		{name: "EntryTwice", plant: `INSERT INTO entries SELECT * FROM entries WHERE account = 'buyer-1' AND sequence = 1`, lost: 1, off: 2},
-		{name: "EntryGone", plant: `DELETE FROM entries WHERE account = 'buyer-1' AND sequence = 1`, doubled: 1, off: 2},
-		{name: "LegsDiffer", plant: `UPDATE entries SET amount = amount - 1 WHERE account = 'buyer-1' AND sequence = 1`, off: 2},
-		{name: "LegsOfAnotherAmount", plant: `UPDATE postings SET amount = 31 WHERE amount = 30`, off: 1},
-		{name: "BalanceOff", plant: `UPDATE accounts SET balance = balance + 1 WHERE id = 'seller-2/pending'`, off: 1},
-		{name: "IdleBalanceOff", plant: `UPDATE accounts SET balance = balance + 1 WHERE id = 'buyer-9'`, off: 1},
-		{name: "SequenceOff", plant: `UPDATE accounts SET sequence = sequence + 1 WHERE id = 'buyer-1'`, off: 1},
-		{name: "PostingGone", plant: `DELETE FROM postings WHERE amount = 30`, committed: -1, off: 1},
+		{name: "EventWithAnotherID", damage: `INSERT INTO topic_records SELECT kind, aggregate, version, gen_random_uuid(), place FROM topic_records WHERE ` + one, doubled: 1},
+		{name: "RolledBackYetPublished", damage: `INSERT INTO topic_records VALUES ('account', 'buyer-1', 3, 'another', 100)`, doubled: 1},
+		{name: "UnknownAccount", damage: `INSERT INTO topic_records VALUES ('account', 'unknown', 1, 'another', 100)`, doubled: 1},
+		{name: "UnknownType", damage: `UPDATE topic_records SET kind = '' WHERE ` + one, lost: 1, doubled: 1},
+		{name: "Reordered", damage: `UPDATE topic_records SET place = 100 WHERE ` + one, reordered: 1},
+		{name: "CopyOnlyReordered", damage: `INSERT INTO topic_records SELECT kind, aggregate, version, message, 100 FROM topic_records WHERE ` + one},
+		{name: "EntryTwice", damage: `INSERT INTO entries SELECT * FROM entries WHERE account = 'buyer-1' AND sequence = 1`, lost: 1, off: 2},
+		{name: "EntryGone", damage: `DELETE FROM entries WHERE account = 'buyer-1' AND sequence = 1`, doubled: 1, off: 2},
+		{name: "LegsDiffer", damage: `UPDATE entries SET amount = amount - 1 WHERE account = 'buyer-1' AND sequence = 1`, off: 2},
+		{name: "LegsOfAnotherAmount", damage: `UPDATE postings SET amount = 31 WHERE amount = 30`, off: 1},
+		{name: "BalanceOff", damage: `UPDATE accounts SET balance = balance + 1 WHERE id = 'seller-2/pending'`, off: 1},
+		{name: "IdleBalanceOff", damage: `UPDATE accounts SET balance = balance + 1 WHERE id = 'buyer-9'`, off: 1},
+		{name: "SequenceOff", damage: `UPDATE accounts SET sequence = sequence + 1 WHERE id = 'buyer-1'`, off: 1},
+		{name: "PostingGone", damage: `DELETE FROM postings WHERE amount = 30`, committed: -1, off: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -52,8 +52,8 @@ func TestCountEvents(t *testing.T) {
 			}))
 			b.publish(t)
 
-			if tt.plant != "" {
-				b.Exec(t, tt.plant)
+			if tt.damage != "" {
+				b.Exec(t, tt.damage)
 			}
 
 			sum := result{offered: 9, length: time.Second}

@@ -45,7 +45,7 @@ func TestLedger(t *testing.T) {
 	p.LeavesNothing(t)
 }
 
-// The example must report reordering. The planted bug marks an event as
+// The example must report reordering. The mutant marks an event as
 // published before its confirmation, so the next one is sent too early.
 func TestLedger_ReportsReordering(t *testing.T) {
 	t.Parallel()

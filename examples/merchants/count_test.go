@@ -21,29 +21,29 @@ func TestCountApprovals(t *testing.T) {
 
 	tests := []struct {
 		name          string
-		plant         string
+		damage        string
 		confirmed     []string
 		lost, doubled int64
 	}{
 		{name: "NothingWrong"},
-		{name: "EventLost", plant: `DELETE FROM topic_records WHERE merchant_id = 'm2'`, lost: 1},
-		{name: "ConfigurationLost", plant: `DELETE FROM configurations WHERE merchant_id = 'm1'`, lost: 1},
-		{name: "EntryLost", plant: `DELETE FROM search_index WHERE merchant_id = 'm1'`, lost: 1},
-		{name: "AllLost", plant: `DELETE FROM topic_records; DELETE FROM configurations; DELETE FROM search_index`, lost: 2},
-		{name: "LostInDifferentPlaces", plant: `DELETE FROM topic_records WHERE merchant_id = 'm1'; DELETE FROM search_index WHERE merchant_id = 'm2'`, lost: 2},
+		{name: "EventLost", damage: `DELETE FROM topic_records WHERE merchant_id = 'm2'`, lost: 1},
+		{name: "ConfigurationLost", damage: `DELETE FROM configurations WHERE merchant_id = 'm1'`, lost: 1},
+		{name: "EntryLost", damage: `DELETE FROM search_index WHERE merchant_id = 'm1'`, lost: 1},
+		{name: "AllLost", damage: `DELETE FROM topic_records; DELETE FROM configurations; DELETE FROM search_index`, lost: 2},
+		{name: "LostInDifferentPlaces", damage: `DELETE FROM topic_records WHERE merchant_id = 'm1'; DELETE FROM search_index WHERE merchant_id = 'm2'`, lost: 2},
 		{name: "ApprovalGone", confirmed: []string{"m1", "m3"}, lost: 1},
-		{name: "TwoEvents", plant: `INSERT INTO topic_records (message, merchant_id) VALUES ('e3', 'm1')`, doubled: 1},
-		{name: "TwoConfigurations", plant: `INSERT INTO configurations (merchant_id) VALUES ('m1')`, doubled: 1},
-		{name: "TwoEntries", plant: `INSERT INTO search_index (merchant_id, words, version, message) VALUES ('m2', '', 2, 'e2')`, doubled: 1},
-		{name: "RolledBackYetPublished", plant: `INSERT INTO topic_records (message, merchant_id) VALUES ('e3', 'm3')`, doubled: 1},
-		{name: "LostAndDoubled", plant: `UPDATE search_index SET merchant_id = 'm1'`, lost: 1, doubled: 1},
+		{name: "TwoEvents", damage: `INSERT INTO topic_records (message, merchant_id) VALUES ('e3', 'm1')`, doubled: 1},
+		{name: "TwoConfigurations", damage: `INSERT INTO configurations (merchant_id) VALUES ('m1')`, doubled: 1},
+		{name: "TwoEntries", damage: `INSERT INTO search_index (merchant_id, words, version, message) VALUES ('m2', '', 2, 'e2')`, doubled: 1},
+		{name: "RolledBackYetPublished", damage: `INSERT INTO topic_records (message, merchant_id) VALUES ('e3', 'm3')`, doubled: 1},
+		{name: "LostAndDoubled", damage: `UPDATE search_index SET merchant_id = 'm1'`, lost: 1, doubled: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			b.Exec(t, correctState)
-			b.Exec(t, tt.plant)
+			b.Exec(t, tt.damage)
 			confirmed := tt.confirmed
 			if confirmed == nil {
 				confirmed = []string{"m1", "m2"}

@@ -24,24 +24,24 @@ func TestCountOrders(t *testing.T) {
 
 	tests := []struct {
 		name          string
-		plant         string
+		damage        string
 		lost, doubled int64
 	}{
-		{name: "NothingWrong", plant: `SELECT 1`},
-		{name: "InterchangeGone", plant: `DELETE FROM interchanges WHERE id = 'p/2'`, lost: 1},
-		{name: "OrderGone", plant: `DELETE FROM orders WHERE id = 'o1'`, lost: 1},
-		{name: "EventGone", plant: `DELETE FROM semel.outbox WHERE aggregateid = 'o1'`, lost: 1},
-		{name: "NotInTheERP", plant: `DELETE FROM erp_orders WHERE order_id = 'o2'`, lost: 1},
-		{name: "NotPicked", plant: `DELETE FROM pick_lists WHERE order_id = 'o2'`, lost: 1},
-		{name: "NotNotified", plant: `DELETE FROM notifications WHERE order_id = 'o3'`, lost: 1},
-		{name: "AllGone", plant: `DELETE FROM orders; DELETE FROM semel.outbox; DELETE FROM erp_orders; DELETE FROM pick_lists; DELETE FROM notifications`, lost: 3},
-		{name: "InterchangeTwice", plant: `INSERT INTO interchanges SELECT * FROM interchanges WHERE id = 'p/2'`, doubled: 1},
-		{name: "OrderTwice", plant: `INSERT INTO orders SELECT * FROM orders WHERE id = 'o1'`, doubled: 1},
-		{name: "TwoEvents", plant: `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type) VALUES (gen_random_uuid(), 'Order', 'o1', 'OrderReceived')`, doubled: 1},
-		{name: "TwiceInTheERP", plant: `INSERT INTO erp_orders SELECT * FROM erp_orders WHERE order_id = 'o1'`, doubled: 1},
-		{name: "PickedTwice", plant: `INSERT INTO pick_lists SELECT * FROM pick_lists WHERE order_id = 'o1'`, doubled: 1},
-		{name: "NotifiedTwice", plant: `INSERT INTO notifications SELECT * FROM notifications WHERE order_id = 'o1'`, doubled: 1},
-		{name: "OrderNotInInput", plant: `INSERT INTO notifications (event, order_id, text) VALUES ('e', 'o9', '')`, doubled: 1},
+		{name: "NothingWrong", damage: `SELECT 1`},
+		{name: "InterchangeGone", damage: `DELETE FROM interchanges WHERE id = 'p/2'`, lost: 1},
+		{name: "OrderGone", damage: `DELETE FROM orders WHERE id = 'o1'`, lost: 1},
+		{name: "EventGone", damage: `DELETE FROM semel.outbox WHERE aggregateid = 'o1'`, lost: 1},
+		{name: "NotInTheERP", damage: `DELETE FROM erp_orders WHERE order_id = 'o2'`, lost: 1},
+		{name: "NotPicked", damage: `DELETE FROM pick_lists WHERE order_id = 'o2'`, lost: 1},
+		{name: "NotNotified", damage: `DELETE FROM notifications WHERE order_id = 'o3'`, lost: 1},
+		{name: "AllGone", damage: `DELETE FROM orders; DELETE FROM semel.outbox; DELETE FROM erp_orders; DELETE FROM pick_lists; DELETE FROM notifications`, lost: 3},
+		{name: "InterchangeTwice", damage: `INSERT INTO interchanges SELECT * FROM interchanges WHERE id = 'p/2'`, doubled: 1},
+		{name: "OrderTwice", damage: `INSERT INTO orders SELECT * FROM orders WHERE id = 'o1'`, doubled: 1},
+		{name: "TwoEvents", damage: `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type) VALUES (gen_random_uuid(), 'Order', 'o1', 'OrderReceived')`, doubled: 1},
+		{name: "TwiceInTheERP", damage: `INSERT INTO erp_orders SELECT * FROM erp_orders WHERE order_id = 'o1'`, doubled: 1},
+		{name: "PickedTwice", damage: `INSERT INTO pick_lists SELECT * FROM pick_lists WHERE order_id = 'o1'`, doubled: 1},
+		{name: "NotifiedTwice", damage: `INSERT INTO notifications SELECT * FROM notifications WHERE order_id = 'o1'`, doubled: 1},
+		{name: "OrderNotInInput", damage: `INSERT INTO notifications (event, order_id, text) VALUES ('e', 'o9', '')`, doubled: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestCountOrders(t *testing.T) {
 			b := setup(t, false)
 			b.process(t, "no interchange")
 			b.Exec(t, correctState)
-			b.Exec(t, tt.plant)
+			b.Exec(t, tt.damage)
 
 			sum, err := countOrders(t.Context(), b.Pool, b.Name, inputCounts{distinct: 3, orders: []string{"o1", "o2", "o3"}})
 

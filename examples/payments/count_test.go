@@ -62,35 +62,35 @@ func TestCountMessages(t *testing.T) {
 
 	tests := []struct {
 		name          string
-		plant         string // SQL that corrupts the tables
+		damage        string // SQL that corrupts the tables
 		lost, doubled int64
 	}{
 		{name: "NothingWrong"},
-		{name: "EffectTwice", doubled: 1, plant: `INSERT INTO effects (message, type, order_id, account, amount)
+		{name: "EffectTwice", doubled: 1, damage: `INSERT INTO effects (message, type, order_id, account, amount)
 			SELECT message, type, order_id, account, amount FROM effects WHERE message = 'evt_1'`},
-		{name: "HandledTwice", doubled: 1, plant: `INSERT INTO effects (message, type, order_id, account, amount)
+		{name: "HandledTwice", doubled: 1, damage: `INSERT INTO effects (message, type, order_id, account, amount)
 			SELECT message, type, order_id, account, amount FROM effects WHERE message = 'evt_1';
 			UPDATE accounts SET balance = balance + 100; UPDATE orders SET paid = paid + 100 WHERE id = 'ord_1'`},
-		{name: "EffectGone", lost: 1, plant: `DELETE FROM effects WHERE message = 'evt_1'`},
-		{name: "RecordedNotHandled", lost: 1, plant: `DELETE FROM effects WHERE message = 'evt_2';
+		{name: "EffectGone", lost: 1, damage: `DELETE FROM effects WHERE message = 'evt_1'`},
+		{name: "RecordedNotHandled", lost: 1, damage: `DELETE FROM effects WHERE message = 'evt_2';
 			UPDATE accounts SET balance = balance - 30; DELETE FROM orders WHERE id = 'ord_2'`},
-		{name: "NeitherRecordedNorHandled", lost: 1, plant: `DELETE FROM effects WHERE message = 'evt_2';
+		{name: "NeitherRecordedNorHandled", lost: 1, damage: `DELETE FROM effects WHERE message = 'evt_2';
 			UPDATE accounts SET balance = balance - 30; DELETE FROM orders WHERE id = 'ord_2';
 			DELETE FROM processed_messages WHERE message_text = 'evt_2'`},
-		{name: "EventGone", lost: 1, plant: `DELETE FROM outbox WHERE aggregateid = 'ord_1'`},
-		{name: "NotShipped", lost: 1, plant: `DELETE FROM shipments WHERE order_id = 'ord_1'`},
-		{name: "NotInvoiced", lost: 1, plant: `DELETE FROM invoices WHERE order_id = 'ord_1'`},
-		{name: "ShippedTwice", doubled: 1, plant: `INSERT INTO shipments SELECT * FROM shipments WHERE order_id = 'ord_1'`},
-		{name: "InvoicedTwice", doubled: 1, plant: `INSERT INTO invoices SELECT * FROM invoices WHERE order_id = 'ord_1'`},
-		{name: "TwoEvents", doubled: 1, lost: 0, plant: `WITH another AS (
+		{name: "EventGone", lost: 1, damage: `DELETE FROM outbox WHERE aggregateid = 'ord_1'`},
+		{name: "NotShipped", lost: 1, damage: `DELETE FROM shipments WHERE order_id = 'ord_1'`},
+		{name: "NotInvoiced", lost: 1, damage: `DELETE FROM invoices WHERE order_id = 'ord_1'`},
+		{name: "ShippedTwice", doubled: 1, damage: `INSERT INTO shipments SELECT * FROM shipments WHERE order_id = 'ord_1'`},
+		{name: "InvoicedTwice", doubled: 1, damage: `INSERT INTO invoices SELECT * FROM invoices WHERE order_id = 'ord_1'`},
+		{name: "TwoEvents", doubled: 1, lost: 0, damage: `WITH another AS (
 				INSERT INTO outbox (id, aggregatetype, aggregateid, type, causation_id)
 				SELECT gen_random_uuid(), aggregatetype, aggregateid, type, causation_id FROM outbox WHERE aggregateid = 'ord_1' RETURNING id
 			), shipped AS (INSERT INTO shipments SELECT id::text, 'ord_1' FROM another)
 			INSERT INTO invoices SELECT id::text, 'ord_1' FROM another`},
-		{name: "DeadLetterGone", lost: 1, plant: `DELETE FROM dead_letters`},
-		{name: "DeadYetHandled", doubled: 1, plant: `INSERT INTO effects (message, type, amount) VALUES ('evt_3', 'x', 0)`},
-		{name: "BalanceTwice", doubled: 1, plant: `UPDATE accounts SET balance = balance + 100`},
-		{name: "OrderTwice", doubled: 1, plant: `UPDATE orders SET paid = paid + 100 WHERE id = 'ord_1'`},
+		{name: "DeadLetterGone", lost: 1, damage: `DELETE FROM dead_letters`},
+		{name: "DeadYetHandled", doubled: 1, damage: `INSERT INTO effects (message, type, amount) VALUES ('evt_3', 'x', 0)`},
+		{name: "BalanceTwice", doubled: 1, damage: `UPDATE accounts SET balance = balance + 100`},
+		{name: "OrderTwice", doubled: 1, damage: `UPDATE orders SET paid = paid + 100 WHERE id = 'ord_1'`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -103,8 +103,8 @@ func TestCountMessages(t *testing.T) {
 			}
 			b.consumeEvents(t)
 
-			if tt.plant != "" {
-				b.Exec(t, tt.plant)
+			if tt.damage != "" {
+				b.Exec(t, tt.damage)
 			}
 
 			counted, err := countMessages(t.Context(), b.Pool, b.Name)
@@ -112,7 +112,7 @@ func TestCountMessages(t *testing.T) {
 			sum := result{produced: 9, distinct: 3, counts: counted}
 			require.Equal(t, tt.lost, sum.lost(), "%s", sum)
 			require.Equal(t, tt.doubled, sum.doubled, "%s", sum)
-			require.Equal(t, tt.plant == "", sum.OK(), "%s", sum)
+			require.Equal(t, tt.damage == "", sum.OK(), "%s", sum)
 		})
 	}
 }

@@ -76,14 +76,14 @@ func TestCountMessages_Orders(t *testing.T) {
 
 	tests := []struct {
 		name          string
-		plant         string // SQL that corrupts the tables
+		damage        string // SQL that corrupts the tables
 		lost, doubled int64
 	}{
-		{name: "NothingWrong", plant: `SELECT`},
-		{name: "OrderGone", lost: 1, plant: `DELETE FROM orders WHERE cart = '2'`},
-		{name: "PlacedTwice", doubled: 1, plant: `INSERT INTO orders (id, account, cart, expiries) VALUES ('x', 'cus_1', '2', 1)`},
-		{name: "NotExpired", lost: 1, plant: `UPDATE orders SET expiries = 0`},
-		{name: "ExpiredTwice", doubled: 1, plant: `UPDATE orders SET expiries = 2 WHERE cart = '2'`},
+		{name: "NothingWrong", damage: `SELECT`},
+		{name: "OrderGone", lost: 1, damage: `DELETE FROM orders WHERE cart = '2'`},
+		{name: "PlacedTwice", doubled: 1, damage: `INSERT INTO orders (id, account, cart, expiries) VALUES ('x', 'cus_1', '2', 1)`},
+		{name: "NotExpired", lost: 1, damage: `UPDATE orders SET expiries = 0`},
+		{name: "ExpiredTwice", doubled: 1, damage: `UPDATE orders SET expiries = 2 WHERE cart = '2'`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestCountMessages_Orders(t *testing.T) {
 			b.expire(t, b.place(t, "b", "2"))
 			b.consumeEvents(t)
 
-			b.Exec(t, tt.plant)
+			b.Exec(t, tt.damage)
 
 			counted, err := countMessages(t.Context(), b.Pool, b.Name)
 			require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 // provider times out after its work, resets connections, responds twice, and
 // crashes. Only some messages use idempotency keys. For the others, each call
 // creates an invoice. The client uses MaxRate, Login and StepIf. CHAOS_KILLS,
-// CHAOS_POINT and CHAOS_PLANT work as in TestChaos.
+// CHAOS_POINT and CHAOS_MUTANT work as in TestChaos.
 func TestChaos_Calls(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

@@ -17,8 +17,8 @@ import (
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 // Consumers are killed twice at each point on each broker. CHAOS_KILLS,
-// CHAOS_POINT and CHAOS_BROKER narrow the run. CHAOS_PLANT injects a bug (see
-// suites/plants).
+// CHAOS_POINT and CHAOS_BROKER narrow the run. CHAOS_MUTANT injects a bug (see
+// suites/mutants).
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -46,7 +46,7 @@ func TestChaos(t *testing.T) {
 func runCampaign(t *testing.T, config campaign.Config, points []wire.Point) {
 	t.Helper()
 	services.Postgres(t)
-	config.Plant, config.Progress = os.Getenv("CHAOS_PLANT"), t.Output()
+	config.Mutant, config.Progress = os.Getenv("CHAOS_MUTANT"), t.Output()
 	var err error
 	config.Points, err = wire.Select(os.Getenv("CHAOS_POINT"), points)
 	require.NoError(t, err)

@@ -7,13 +7,13 @@
 //	go run ./suites/chaos -n 150 -broker calls
 //	go run ./suites/chaos -n 60 -broker archive
 //	go run ./suites/chaos -point flapping-dependency,flapping-database
-//	go run ./suites/chaos -n 50 -plant no-claim -broker memory,kafka -point after-commit
+//	go run ./suites/chaos -n 50 -mutant no-claim -broker memory,kafka -point after-commit
 //	go run ./suites/chaos -n 0 -relay-events 100000 -broker rabbitmq
 //	go run ./suites/chaos -n 0 -engine replication
 //
 // It prints one line per point and broker and a summary, first for consumers
 // and then for relays. It exits with status 1 unless all campaigns pass. It
-// skips campaigns that the chosen point or plant does not apply to.
+// skips campaigns that the chosen point or mutant does not apply to.
 package main
 
 import (
@@ -46,7 +46,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := campaigns.chooseByPlant(ctx); err != nil {
+	if err := campaigns.chooseByMutant(ctx); err != nil {
 		return err
 	}
 	var errs []error
@@ -59,7 +59,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		errs = append(errs, summary.Err())
 	}
 	for _, point := range campaigns.flaps {
-		result, err := campaign.RunFlapping(ctx, point, campaigns.consumers.Plant)
+		result, err := campaign.RunFlapping(ctx, point, campaigns.consumers.Mutant)
 		if err != nil {
 			return errors.Join(append(errs, err)...)
 		}
@@ -93,7 +93,7 @@ func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 	flags.IntVar(&fleet.Events, "relay-events", 100_000, "events to publish while relays are killed; 0 skips relays")
 	flags.IntVar(&fleet.Kills, "relay-kills", 10, "relay kills per point")
 	flags.IntVar(&fleet.Relays, "relays", 16, "number of concurrent relay processes")
-	flags.StringVar(&p.consumers.Plant, "plant", "", "build the consumers, or the relays, with this planted bug")
+	flags.StringVar(&p.consumers.Mutant, "mutant", "", "build the consumers, or the relays, with this mutant")
 	points := flags.String("point", "", fmt.Sprintf("any of %v for consumers, %v for relays, %v for calls, %v for an archive, %v for pauses, comma-separated; empty is all", wire.Points(), wire.RelayPoints(), wire.CallPoints(), wire.ArchivePoints(), wire.FlapPoints()))
 	engine := flags.String("engine", "", "engine of the relays: polling (the default) or replication")
 	allBrokers := append(wire.Brokers(), wire.Calls, wire.Archive)
@@ -119,8 +119,8 @@ func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 	if err != nil {
 		return p, fmt.Errorf("-broker: %w", err)
 	}
-	// With a plant or without consumers, the flapping points run only if they are named.
-	if slices.Contains(p.consumers.Brokers, wire.RabbitMQ) && (*points != "" || p.consumers.Kills > 0 && p.consumers.Plant == "") {
+	// With a mutant or without consumers, the flapping points run only if they are named.
+	if slices.Contains(p.consumers.Brokers, wire.RabbitMQ) && (*points != "" || p.consumers.Kills > 0 && p.consumers.Mutant == "") {
 		p.flaps = intersect(selected, wire.FlapPoints())
 	}
 	fleet.Old = p.consumers.Old
@@ -131,7 +131,7 @@ func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 	if len(p.consumers.Brokers) == 0 || p.consumers.Groups() == 0 {
 		p.consumers.Kills = 0
 	}
-	p.consumers.Progress, fleet.Progress, fleet.Plant = stderr, stderr, p.consumers.Plant
+	p.consumers.Progress, fleet.Progress, fleet.Mutant = stderr, stderr, p.consumers.Mutant
 	p.consumers.MaxBatch = services.MaxBatch()
 	relayBrokers := []wire.Broker{wire.Kafka}
 	if *brokers != "" {
@@ -148,12 +148,12 @@ func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 	return p, nil
 }
 
-// chooseByPlant skips relays or consumers if the plant does not affect them.
-func (p *campaigns) chooseByPlant(ctx context.Context) error {
-	if p.consumers.Plant == "" {
+// chooseByMutant skips relays or consumers if the mutant does not affect them.
+func (p *campaigns) chooseByMutant(ctx context.Context) error {
+	if p.consumers.Mutant == "" {
 		return nil
 	}
-	ofRelays, err := campaign.PlantsRelay(ctx, p.consumers.Plant)
+	ofRelays, err := campaign.MutatesRelay(ctx, p.consumers.Mutant)
 	switch {
 	case err != nil:
 		return err

@@ -32,7 +32,7 @@ func TestProgram_Refuses(t *testing.T) {
 		{name: "NoKills", args: []string{"-n", "-1"}, env: serviceEnv, want: []string{"-n is -1: it must not be negative"}},
 		{name: "Point", args: []string{"-point", "after-lunch"}, env: serviceEnv, want: []string{`unknown name "after-lunch"`, "mid-drain"}},
 		{name: "Broker", args: []string{"-broker", "kafka,nats"}, env: serviceEnv, want: []string{`unknown name "nats"`, "rabbitmq"}},
-		{name: "Plant", args: []string{"-plant", "no-such"}, env: serviceEnv, want: []string{`plant "no-such"`, "no-claim"}},
+		{name: "Mutant", args: []string{"-mutant", "no-such"}, env: serviceEnv, want: []string{`mutant "no-such"`, "no-claim"}},
 		{name: "NoRelays", args: []string{"-relays", "0"}, env: serviceEnv, want: []string{"-relays 0: they must be positive"}},
 		{name: "NoServices", want: []string{"SEMEL_TEST_DATABASE_URL is not set", "SEMEL_TEST_KAFKA_BROKERS is not set", "SEMEL_TEST_AMQP_URL is not set"}},
 		{name: "NoBroker", args: []string{"-broker", "rabbitmq"}, env: serviceEnv[:1], want: []string{"SEMEL_TEST_AMQP_URL is not set"}},

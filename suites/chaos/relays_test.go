@@ -13,7 +13,7 @@ import (
 )
 
 // Relays are killed twice at each point, on Kafka. CHAOS_POINT, CHAOS_BROKER
-// and CHAOS_PLANT work as in TestChaos.
+// and CHAOS_MUTANT work as in TestChaos.
 //
 // A relay is killed between the broker's confirmation and the mark.
 // The event is published again with the same id.
@@ -36,7 +36,7 @@ func TestChaos_Replication(t *testing.T) {
 
 func killRelays(t *testing.T, config campaign.FleetConfig) {
 	t.Helper()
-	config.Plant, config.Progress = os.Getenv("CHAOS_PLANT"), t.Output()
+	config.Mutant, config.Progress = os.Getenv("CHAOS_MUTANT"), t.Output()
 	var err error
 	config.Points, err = wire.Select(os.Getenv("CHAOS_POINT"), wire.RelayPoints())
 	require.NoError(t, err)

@@ -51,10 +51,10 @@ import (
 
 // Environment variables of the mixed test.
 const (
-	seedVariable     = "SEMEL_TEST_SEED"  // the only seed of TestMixed
-	durationVariable = "SEMEL_TEST_MIXED" // how long TestMixed_FreshSeeds draws seeds
-	plantVariable    = "SEMEL_TEST_PLANT" // a known bug for the children
-	judgeVariable    = "SEMEL_TEST_JUDGE" // the judge of progress that all fresh seeds have
+	seedVariable     = "SEMEL_TEST_SEED"   // the only seed of TestMixed
+	durationVariable = "SEMEL_TEST_MIXED"  // how long TestMixed_FreshSeeds draws seeds
+	mutantVariable   = "SEMEL_TEST_MUTANT" // a known bug for the children
+	judgeVariable    = "SEMEL_TEST_JUDGE"  // the judge of progress that all fresh seeds have
 	playerVariable   = "SEMEL_TEST_PLAYER"
 )
 
@@ -171,7 +171,7 @@ type verdict struct {
 type theatre struct {
 	stages chan *testBundle
 
-	// program is this test's binary, or one with a plant.
+	// program is this test's binary, or one with a mutant.
 	program string
 
 	// shortcuts counts the duplicates of all histories that needed no claim.
@@ -181,10 +181,10 @@ type theatre struct {
 func newTheatre(t *testing.T, stages int) *theatre {
 	t.Helper()
 	th := &theatre{stages: make(chan *testBundle, stages), program: os.Args[0]}
-	if plant := os.Getenv(plantVariable); plant != "" {
-		flag, err := overlay.Flag(t.Context(), plant, t.TempDir())
+	if mutant := os.Getenv(mutantVariable); mutant != "" {
+		flag, err := overlay.Flag(t.Context(), mutant, t.TempDir())
 		require.NoError(t, err)
-		th.program = filepath.Join(t.TempDir(), "planted")
+		th.program = filepath.Join(t.TempDir(), "mutated")
 		out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", flag, "-o", th.program, ".").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}

@@ -34,7 +34,7 @@ const (
 	unknownCall    = "a passing fault has left an unknown call"
 )
 
-// TestMixed_Progress plays a few fixed seeds of each judge. It shrinks no history, so that a plant fails it soon.
+// TestMixed_Progress plays a few fixed seeds of each judge. It shrinks no history, so that a mutant fails it soon.
 func TestMixed_Progress(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

@@ -12,7 +12,7 @@
 //	broker_test.go   the publisher and its results
 //	rabbitmq_test.go the real publisher behind it, for some seeds
 //	judge_test.go    the promises
-//	plant_test.go    counts the seeds that find a known bug
+//	mutant_test.go    counts the seeds that find a known bug
 package relaymodel_test
 
 import (

@@ -39,7 +39,7 @@ type consumer struct {
 	target target
 	pool   *pgxpool.Pool
 	dialer *dialer
-	plant  string
+	mutant string
 
 	inbox *inbox.Inbox
 
@@ -63,7 +63,7 @@ func newConsumer(p target, s setup) (*consumer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a pool for %s: %w", p.Broker, err)
 	}
-	return &consumer{target: p, pool: pool, dialer: newDialer(), plant: s.Plant}, nil
+	return &consumer{target: p, pool: pool, dialer: newDialer(), mutant: s.Mutant}, nil
 }
 
 // renew makes a new inbox, as a restarted process would.

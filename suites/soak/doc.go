@@ -3,7 +3,7 @@
 //
 //	make soak
 //	make soak SOAK_FOR=3m
-//	go run ./suites/soak -for 10s -rate 100 -plant leak
+//	go run ./suites/soak -for 10s -rate 100 -mutant leak
 //	go run ./suites/soak -for 1m -disturb freeze,cut
 //
 // The consumer is a child process, so that memory, threads and descriptors are

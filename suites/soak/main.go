@@ -54,26 +54,26 @@ type config struct {
 	// rate is the number of messages per second and broker, without copies.
 	rate int
 
-	plant string
+	mutant string
 
 	// disturbances are applied in turn.
 	disturbances []disturbance
 }
 
-// Plants of the child itself. Those of the library are in internal/testkit/overlay.
+// Mutants of the child itself. Those of the library are in internal/testkit/overlay.
 const (
-	plantLeak           = "leak"
-	plantLeakConnection = "leak-connection"
+	mutantLeak           = "leak"
+	mutantLeakConnection = "leak-connection"
 )
 
 func configure(args []string, stderr io.Writer) (cfg config, err error) {
-	plants := []string{"", plantLeak, plantLeakConnection}
+	mutants := []string{"", mutantLeak, mutantLeakConnection}
 	flags := flag.NewFlagSet("soak", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.DurationVar(&cfg.length, "for", time.Hour, "how long to send")
 	flags.IntVar(&cfg.rate, "rate", 300, "messages per second for each broker")
 	list := flags.String("disturb", "", fmt.Sprintf("any of %s; empty is all, in this order", names()))
-	flags.StringVar(&cfg.plant, "plant", "", fmt.Sprintf("plant a bug in the consumer: one of %q", plants))
+	flags.StringVar(&cfg.mutant, "mutant", "", fmt.Sprintf("give the consumer this mutant: one of %q", mutants))
 	if err := flags.Parse(args); err != nil {
 		return cfg, err
 	}
@@ -91,8 +91,8 @@ func configure(args []string, stderr io.Writer) (cfg config, err error) {
 	if err != nil {
 		errs = append(errs, err)
 	}
-	if !slices.Contains(plants, cfg.plant) {
-		errs = append(errs, fmt.Errorf("-plant is %q: it must be one of %q", cfg.plant, plants))
+	if !slices.Contains(mutants, cfg.mutant) {
+		errs = append(errs, fmt.Errorf("-mutant is %q: it must be one of %q", cfg.mutant, mutants))
 	}
 	for _, name := range []string{services.PostgresVariable, services.KafkaVariable, services.RabbitMQVariable} {
 		if os.Getenv(name) == "" {

@@ -25,7 +25,7 @@ func TestProgram_Refuses(t *testing.T) {
 		{name: "Argument", args: []string{"1h"}, env: serviceEnv, want: []string{`"1h" is not a flag`}},
 		{name: "TooShort", args: []string{"-for", "1s"}, env: serviceEnv, want: []string{"-for is 1s: it must be at least 5s"}},
 		{name: "Rate", args: []string{"-rate", "0"}, env: serviceEnv, want: []string{"-rate is 0: it must be from 20 to 10000"}},
-		{name: "Plant", args: []string{"-plant", "weed"}, env: serviceEnv, want: []string{`-plant is "weed"`, `"leak-connection"`}},
+		{name: "Mutant", args: []string{"-mutant", "weed"}, env: serviceEnv, want: []string{`-mutant is "weed"`, `"leak-connection"`}},
 		{name: "Disturb", args: []string{"-disturb", "cut,nap"}, env: serviceEnv, want: []string{`-disturb: unknown name "nap"`, "freeze,restart"}},
 		{name: "NoServices", want: []string{"SEMEL_TEST_DATABASE_URL is not set", "SEMEL_TEST_KAFKA_BROKERS is not set", "SEMEL_TEST_AMQP_URL is not set"}},
 	}

@@ -67,7 +67,7 @@ func soak(ctx context.Context, cfg config, stderr io.Writer) (res result, err er
 			return res, err
 		}
 	}
-	r.child, _, err = launch(ctx, setup{Streams: r.targets(onKafka, onRabbitMQ), Plant: cfg.plant}, stderr)
+	r.child, _, err = launch(ctx, setup{Streams: r.targets(onKafka, onRabbitMQ), Mutant: cfg.mutant}, stderr)
 	if err != nil {
 		return res, err
 	}

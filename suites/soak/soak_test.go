@@ -15,7 +15,7 @@ import (
 )
 
 // A short soak with every disturbance. It is too short for a reliable trend, so
-// growth only has to stay below that of the planted leaks.
+// growth only has to stay below that of the leaking mutants.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -34,7 +34,7 @@ func TestSoak(t *testing.T) {
 	require.Less(t, growth(t, out, "fds"), leakedConnections)
 }
 
-// The planted leaks: a goroutine for every fifth message, a connection for
+// The leaks of the mutants: a goroutine for every fifth message, a connection for
 // every fiftieth.
 const (
 	leaked            = 70
@@ -47,16 +47,16 @@ func TestSoak_Leak(t *testing.T) {
 	binary := build(t, "")
 
 	for _, tt := range []struct {
-		plant, resource string
-		least           int
+		mutant, resource string
+		least            int
 	}{
-		{plant: "leak", resource: "goroutines", least: leaked},
-		{plant: "leak-connection", resource: "fds", least: leakedConnections}, // not sessions, which the server may have ended
+		{mutant: "leak", resource: "goroutines", least: leaked},
+		{mutant: "leak-connection", resource: "fds", least: leakedConnections}, // not sessions, which the server may have ended
 	} {
-		t.Run(tt.plant, func(t *testing.T) {
+		t.Run(tt.mutant, func(t *testing.T) {
 			t.Parallel()
 
-			status, out := soak(t, binary, "-for", "10s", "-rate", "100", "-plant", tt.plant)
+			status, out := soak(t, binary, "-for", "10s", "-rate", "100", "-mutant", tt.mutant)
 
 			require.Equal(t, 1, status, "%s", out)
 			require.Regexp(t, `(?m)^SOAK resource=`+tt.resource+` .*flat=false$`, out)
@@ -67,22 +67,22 @@ func TestSoak_Leak(t *testing.T) {
 	}
 }
 
-// The soak detects planted library bugs. The second appears only when messages
+// The soak detects mutants of the library. The second appears only when messages
 // are waiting during a drain.
-func TestSoak_Plant(t *testing.T) {
+func TestSoak_Mutant(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	for _, tt := range []struct {
-		plant, disturb, seen string
+		mutant, disturb, seen string
 	}{
-		{plant: "no-claim", seen: "doubled"},
-		{plant: "settle-unhandled", disturb: "restart", seen: "lost"},
+		{mutant: "no-claim", seen: "doubled"},
+		{mutant: "settle-unhandled", disturb: "restart", seen: "lost"},
 	} {
-		t.Run(tt.plant, func(t *testing.T) {
+		t.Run(tt.mutant, func(t *testing.T) {
 			t.Parallel()
 
-			status, out := soak(t, build(t, tt.plant), "-for", "10s", "-rate", "200", "-disturb", tt.disturb)
+			status, out := soak(t, build(t, tt.mutant), "-for", "10s", "-rate", "200", "-disturb", tt.disturb)
 
 			require.Equal(t, 1, status, "%s", out)
 			require.Positive(t, field(t, out, `SOAK for=10s .*`+tt.seen+`=(\d+)`), "%s", out)
@@ -91,11 +91,11 @@ func TestSoak_Plant(t *testing.T) {
 	}
 }
 
-// build builds the program, with an optional library plant.
-func build(t *testing.T, plant string) (binary string) {
+// build builds the program, with an optional library mutant.
+func build(t *testing.T, mutant string) (binary string) {
 	t.Helper()
 	binary = filepath.Join(t.TempDir(), "soak")
-	flag, err := overlay.Flag(t.Context(), plant, t.TempDir())
+	flag, err := overlay.Flag(t.Context(), mutant, t.TempDir())
 	require.NoError(t, err)
 	out, err := exec.CommandContext(t.Context(), "go", "build", flag, "-o", binary, ".").CombinedOutput()
 	require.NoError(t, err, "%s", out)

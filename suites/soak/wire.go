@@ -14,7 +14,7 @@ type setup struct {
 	// Application is the suffix of the sessions' application_name.
 	Application string
 
-	Plant string
+	Mutant string
 }
 
 // target identifies a stream's broker and schema.

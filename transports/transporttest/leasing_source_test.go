@@ -76,7 +76,7 @@ type leasedDelivery struct {
 
 func (s *leasingSource) newDelivery(ctx context.Context, received leasequeue.Received) *leasedDelivery {
 	d := &leasedDelivery{receipt: received.Receipt, answered: make(chan struct{})}
-	answered := sync.OnceFunc(func() { close(d.answered) }) // some plants answer twice
+	answered := sync.OnceFunc(func() { close(d.answered) }) // some mutants answer twice
 	d.Message = received.Message
 	d.Settled = func() {
 		if s.broker.fault != neverDeletes {

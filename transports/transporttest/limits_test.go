@@ -112,13 +112,13 @@ func TestSink_BlockedCallsRest(t *testing.T) {
 	})
 }
 
-func leasePlants() []plant {
-	var all []plant
+func leaseMutants() []mutant {
+	var all []mutant
 	add := func(f fault, rule string, on ...string) {
 		for _, name := range on {
 			b := brokers()[name]
 			b.fault = f
-			all = append(all, plant{name: string(f) + "-on-" + name, on: b, breaks: []string{rule}})
+			all = append(all, mutant{name: string(f) + "-on-" + name, on: b, breaks: []string{rule}})
 		}
 	}
 	add(neverRenews, "LeaseIsRenewed", "Standard", "Copies", "FIFO", "OneInFlight")
@@ -130,12 +130,12 @@ func leasePlants() []plant {
 
 	byID := brokers()["FIFO"]
 	byID.limits.DeduplicateBy = func(msg *handler.Message) string { return msg.ID }
-	return append(all, plant{name: "deduplicates-by-id", on: byID, breaks: []string{"ReusedIDArrives"}})
+	return append(all, mutant{name: "deduplicates-by-id", on: byID, breaks: []string{"ReusedIDArrives"}})
 }
 
 // undeclaredLimits prove that the brokers have their limits, and that only a feature makes the suite accept one.
-func undeclaredLimits() []plant {
-	var all []plant
+func undeclaredLimits() []mutant {
+	var all []mutant
 	for name, breaks := range map[string][]string{
 		"Standard":      {"PayloadsArrive"},
 		"Copies":        {"SettledIsNotRedelivered"},
@@ -150,18 +150,18 @@ func undeclaredLimits() []plant {
 	} {
 		b := brokers()[name]
 		b.features = transporttest.Features{OneActive: b.features.OneActive}
-		all = append(all, plant{name: "undeclared-" + name, on: b, breaks: breaks})
+		all = append(all, mutant{name: "undeclared-" + name, on: b, breaks: breaks})
 	}
 	return all
 }
 
-// plantsUnderLimits prove that the subtests that adapt to a limit still find their faults.
-func plantsUnderLimits() []plant {
-	general := slices.Concat(messagePlants(), settlePlants(), orderPlants(), memberPlants())
-	var all []plant
+// mutantsUnderLimits prove that the subtests that adapt to a limit still find their faults.
+func mutantsUnderLimits() []mutant {
+	general := slices.Concat(messageMutants(), settleMutants(), orderMutants(), memberMutants())
+	var all []mutant
 	add := func(name string, on ...string) {
 		for _, broker := range on {
-			p := plantNamed(general, name)
+			p := mutantNamed(general, name)
 			p.name, p.on = name+"-on-"+broker, brokers()[broker]
 			all = append(all, p)
 		}
@@ -177,9 +177,9 @@ func plantsUnderLimits() []plant {
 	add("requeues-at-the-end", "ShortReceives", "OneInFlight")
 	add("reorders-after-crash", "ShortReceives", "OneInFlight")
 	add("keeps-messages-after-crash", "OneInFlight")
-	return append(all, plant{
+	return append(all, mutant{
 		name:   "loses-refused-on-OneInFlight",
-		damage: plantNamed(general, "loses-refused").damage,
+		damage: mutantNamed(general, "loses-refused").damage,
 		on:     brokers()["OneInFlight"],
 		breaks: []string{"RefusedIsRedelivered"}, // Deliver never blocks there
 	})

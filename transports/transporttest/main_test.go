@@ -8,8 +8,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(plantVariable) != "" {
-		os.Exit(m.Run()) // some plants leak
+	if os.Getenv(mutantVariable) != "" {
+		os.Exit(m.Run()) // some mutants leak
 	}
 	testkit.VerifyTestMain(m)
 }

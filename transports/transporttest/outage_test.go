@@ -105,7 +105,7 @@ func (s *fragileSource) Backlog(context.Context) (map[string]int64, error) {
 	return map[string]int64{"payments": s.waiting.Load()}, nil
 }
 
-func outagePlants() (all []plant) {
+func outageMutants() (all []mutant) {
 	for fault, breaks := range map[string][]string{
 		"counts-nothing":      {"BacklogIsCounted"},
 		"counts-settled":      {"BacklogIsCounted"},
@@ -118,17 +118,17 @@ func outagePlants() (all []plant) {
 		"never-near-limit":    {"NearLimit"},
 		"always-near-limit":   {"NearLimit"},
 	} {
-		all = append(all, plant{name: fault, damage: makeFragile(fault), breaks: breaks})
+		all = append(all, mutant{name: fault, damage: makeFragile(fault), breaks: breaks})
 	}
 	return all
 }
 
-// Without a fault, the fragile transport passes the rules that its plants break. So each plant fails for its fault.
+// Without a fault, the fragile transport passes the rules that its mutants break. So each mutant fails for its fault.
 func TestSuitePassesOutages(t *testing.T) {
 	t.Parallel()
 
 	var names []string
-	for _, p := range outagePlants() {
+	for _, p := range outageMutants() {
 		names = append(names, p.breaks...)
 	}
 	transporttest.RunOnFakeClock(t, func(*testing.T) transporttest.Transport { return makeFragile("")(newMemory()) },

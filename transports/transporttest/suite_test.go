@@ -15,58 +15,58 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// plantVariable names the fault for TestPlanted, which runs in a child process
+// mutantVariable names the fault for TestMutant, which runs in a child process
 // because its subtests are expected to fail.
-const plantVariable = "TRANSPORTTEST_PLANT"
+const mutantVariable = "TRANSPORTTEST_MUTANT"
 
-// TestSuiteCatches proves that the suite can fail. Each plant is one transport
+// TestSuiteCatches proves that the suite can fail. Each mutant is one transport
 // fault, and the subtests it breaks must fail and print their sentences.
 func TestSuiteCatches(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	for _, p := range plants() {
+	for _, p := range mutants() {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
 
-			output := runPlanted(t, p)
+			output := runMutant(t, p)
 
 			for _, name := range p.breaks {
-				require.Contains(t, output, "--- FAIL: TestPlanted/"+name+" (")
+				require.Contains(t, output, "--- FAIL: TestMutant/"+name+" (")
 				require.Contains(t, output, "violated contract rule: "+transporttest.Sentences()[name])
 			}
 		})
 	}
 }
 
-// TestEverySentenceHasAPlant keeps a subtest that cannot fail out of the suite.
-func TestEverySentenceHasAPlant(t *testing.T) {
+// TestEverySentenceHasAMutant keeps a subtest that cannot fail out of the suite.
+func TestEverySentenceHasAMutant(t *testing.T) {
 	t.Parallel()
 
 	sentences := transporttest.Sentences()
-	for _, p := range plants() {
+	for _, p := range mutants() {
 		for _, name := range p.breaks {
-			require.Contains(t, transporttest.Sentences(), name, "plant %s names an unknown subtest", p.name)
+			require.Contains(t, transporttest.Sentences(), name, "mutant %s names an unknown subtest", p.name)
 			delete(sentences, name)
 		}
 	}
-	require.Empty(t, sentences, "no plant breaks these")
+	require.Empty(t, sentences, "no mutant breaks these")
 }
 
 // TestSuiteSkipsUndeclaredFeatures proves that a missing feature is named.
 func TestSuiteSkipsUndeclaredFeatures(t *testing.T) {
 	t.Parallel()
 
-	output := runPlanted(t, plant{name: "declares-nothing", breaks: []string{"Tombstones.*", "UnsettledIsRedelivered"}})
+	output := runMutant(t, mutant{name: "declares-nothing", breaks: []string{"Tombstones.*", "UnsettledIsRedelivered"}})
 
 	require.Contains(t, output, "the transport does not declare Features.Tombstones: A nil payload arrives as nil, an empty one as empty.")
 	require.Contains(t, output, "the transport does not declare Features.Abort: ")
-	require.Contains(t, output, "--- SKIP: TestPlanted/UnsettledIsRedelivered (")
+	require.Contains(t, output, "--- SKIP: TestMutant/UnsettledIsRedelivered (")
 }
 
-func TestPlanted(t *testing.T) {
+func TestMutant(t *testing.T) {
 	services.Slow(t)
-	name := os.Getenv(plantVariable)
+	name := os.Getenv(mutantVariable)
 	if name == "" {
 		t.Skip("this is the child process of TestSuiteCatches")
 	}
@@ -74,13 +74,13 @@ func TestPlanted(t *testing.T) {
 		Ordered: true, KeepsOrder: true, HeaderOrder: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true, Tombstones: true,
 		Positions: true, BrokerTime: true, Redelivered: true, Pause: true, Abort: true, Revoke: true,
 		BinaryKeys: true, ReservedHeaders: true, Backlog: true, DeliveryLimit: deliveryLimit, OversizedPayload: oversizedPayload,
-		Deadline: time.Second, // most plants fail by timeout
+		Deadline: time.Second, // most mutants fail by timeout
 	}
 	damage := func(tr transporttest.Transport) transporttest.Transport { return tr }
 	if name == "declares-nothing" {
 		features = transporttest.Features{Deadline: features.Deadline}
 	} else {
-		p := plantNamed(plants(), name)
+		p := mutantNamed(mutants(), name)
 		if p.on != nil {
 			p.on.run(t, p.damage)
 			return
@@ -91,18 +91,18 @@ func TestPlanted(t *testing.T) {
 	transporttest.Run(t, func(*testing.T) transporttest.Transport { return damage(newMemory()) }, features)
 }
 
-func plantNamed(all []plant, name string) plant {
-	return all[slices.IndexFunc(all, func(p plant) bool { return p.name == name })]
+func mutantNamed(all []mutant, name string) mutant {
+	return all[slices.IndexFunc(all, func(p mutant) bool { return p.name == name })]
 }
 
-// runPlanted runs the subtests that p breaks on p in a child process.
-func runPlanted(t *testing.T, p plant) string {
+// runMutant runs the subtests that p breaks on p in a child process.
+func runMutant(t *testing.T, p mutant) string {
 	t.Helper()
 	program, err := os.Executable()
 	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), program, "-test.v", "-test.timeout=2m",
-		"-test.run=^TestPlanted$/^("+strings.Join(p.breaks, "|")+")$")
-	cmd.Env = append(os.Environ(), plantVariable+"="+p.name)
+		"-test.run=^TestMutant$/^("+strings.Join(p.breaks, "|")+")$")
+	cmd.Env = append(os.Environ(), mutantVariable+"="+p.name)
 	output, _ := cmd.CombinedOutput() // the child is expected to fail
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -35,9 +35,9 @@ func (p *Package) Main(m *testing.M) {
 	os.Exit(status)
 }
 
-// Build builds the program in the working directory, once for each plant. An empty
-// plant builds the unchanged code.
-func (p *Package) Build(t *testing.T, plant string) (binary string) {
+// Build builds the program in the working directory, once for each mutant. An empty
+// mutant builds the unchanged code.
+func (p *Package) Build(t *testing.T, mutant string) (binary string) {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,9 +46,9 @@ func (p *Package) Build(t *testing.T, plant string) (binary string) {
 		require.NoError(t, err)
 		p.dir = dir
 	}
-	binary = filepath.Join(p.dir, "program-"+plant)
+	binary = filepath.Join(p.dir, "program-"+mutant)
 	if _, err := os.Stat(binary); errors.Is(err, os.ErrNotExist) {
-		flag, err := overlay.Flag(t.Context(), plant, p.dir)
+		flag, err := overlay.Flag(t.Context(), mutant, p.dir)
 		require.NoError(t, err)
 		out, err := exec.Command("go", "build", flag, "-o", binary, ".").CombinedOutput()
 		require.NoError(t, err, "%s", out)

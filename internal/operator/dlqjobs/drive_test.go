@@ -379,7 +379,7 @@ func TestDrive_TryWaitsForAPausedConsumer(t *testing.T) {
 	require.ElementsMatch(t, want, b.effects(t))
 }
 
-// seemsToRun plants the record of a process that reports to be running, but handles nothing. A consumer
+// seemsToRun inserts the record of a process that reports to be running, but handles nothing. A consumer
 // looks like that for a while after it was killed.
 const seemsToRun = `INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
 	VALUES (gen_random_uuid(), consumer_id('shipping'), 'host/1', now(), now() + interval '1 h')`

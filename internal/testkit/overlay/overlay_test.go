@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/overlay"
 )
 
-func TestEveryPlantMatchesOnce(t *testing.T) {
+func TestEveryMutantMatchesOnce(t *testing.T) {
 	t.Parallel()
 
 	root, err := filepath.Abs("../../..")
@@ -33,7 +33,7 @@ func TestWrite_NeedsExactlyOneMatch(t *testing.T) {
 	root := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(root, "a.go"), []byte("twice twice"), 0o600))
 	for old, want := range map[string]string{"never": `a.go: "never" occurs 0 times`, "twice": `a.go: "twice" occurs 2 times`} {
-		_, err := overlay.Plant{{File: "a.go", Old: old}}.Write(root, t.TempDir())
+		_, err := overlay.Mutant{{File: "a.go", Old: old}}.Write(root, t.TempDir())
 		require.ErrorContains(t, err, want)
 	}
 }

@@ -26,7 +26,7 @@ DELETE FROM pgtest.shelf
 WHERE name = (SELECT name FROM pgtest.shelf WHERE migrations = $1 LIMIT 1 FOR UPDATE SKIP LOCKED)
 RETURNING name`
 
-// migrationsHash keeps a schema from a process with other migrations: an edited one, or a plant.
+// migrationsHash keeps a schema from a process with other migrations: an edited one, or a mutant.
 var migrationsHash = sync.OnceValue(func() string {
 	hash := sha256.New()
 	_ = schema.Print(hash, schema.Default, 0, schema.Version) // the arguments are valid, and a hash takes any write

@@ -20,7 +20,7 @@ const (
 	callerProgram   = "github.com/semel-go/semel/suites/chaos/caller"
 	archiverProgram = "github.com/semel-go/semel/suites/chaos/archiver"
 
-	// providerProgram serves the callers. Bugs are never planted in it.
+	// providerProgram serves the callers. It is never built with a mutant.
 	providerProgram = "github.com/semel-go/semel/internal/testkit/provider/simulator"
 )
 
@@ -35,7 +35,7 @@ func programOf(b wire.Broker) string {
 	return consumerProgram
 }
 
-// buildAll builds the campaign's programs. It fails if the plant is unknown or
+// buildAll builds the campaign's programs. It fails if the mutant is unknown or
 // does not change them.
 func (c Config) buildAll(ctx context.Context, dir string) (binaries map[string]string, err error) {
 	binaries = map[string]string{}
@@ -44,7 +44,7 @@ func (c Config) buildAll(ctx context.Context, dir string) (binaries map[string]s
 		if binaries[program] != "" {
 			continue
 		}
-		binaries[program], err = build(ctx, dir, program, c.Plant)
+		binaries[program], err = build(ctx, dir, program, c.Mutant)
 		if err != nil {
 			return nil, err
 		}
@@ -55,16 +55,16 @@ func (c Config) buildAll(ctx context.Context, dir string) (binaries map[string]s
 	return binaries, err
 }
 
-// affectedBrokers returns the brokers whose program the plant changes. If there
+// affectedBrokers returns the brokers whose program the mutant changes. If there
 // are none, it returns all brokers.
 func (c Config) affectedBrokers(ctx context.Context) ([]wire.Broker, error) {
-	if c.Plant == "" {
+	if c.Mutant == "" {
 		return c.Brokers, nil
 	}
 	changed := map[string]bool{}
 	for _, program := range []string{consumerProgram, callerProgram, archiverProgram} {
 		var err error
-		changed[program], err = planted(ctx, program, c.Plant)
+		changed[program], err = mutates(ctx, program, c.Mutant)
 		if err != nil {
 			return nil, err
 		}
@@ -81,18 +81,18 @@ func (c Config) affectedBrokers(ctx context.Context) ([]wire.Broker, error) {
 	return left, nil
 }
 
-// build builds the children's program into dir, with an optional plant.
-func build(ctx context.Context, dir, program, plant string) (binary string, err error) {
-	if plant != "" {
-		changes, err := planted(ctx, program, plant)
+// build builds the children's program into dir, with an optional mutant.
+func build(ctx context.Context, dir, program, mutant string) (binary string, err error) {
+	if mutant != "" {
+		changes, err := mutates(ctx, program, mutant)
 		switch {
 		case err != nil:
 			return "", err
 		case !changes: // the campaign would pass and prove nothing
-			return "", fmt.Errorf("plant %q: it changes no file of %s", plant, path.Base(program))
+			return "", fmt.Errorf("mutant %q: it changes no file of %s", mutant, path.Base(program))
 		}
 	}
-	flag, err := overlay.Flag(ctx, plant, dir)
+	flag, err := overlay.Flag(ctx, mutant, dir)
 	if err != nil {
 		return "", err
 	}
@@ -101,9 +101,9 @@ func build(ctx context.Context, dir, program, plant string) (binary string, err 
 	return binary, err
 }
 
-// planted reports whether a plant changes the program.
-func planted(ctx context.Context, program, plant string) (bool, error) {
-	edits, err := overlay.Find(plant)
+// mutates reports whether a mutant changes the program.
+func mutates(ctx context.Context, program, mutant string) (bool, error) {
+	edits, err := overlay.Find(mutant)
 	if err != nil {
 		return false, err
 	}
@@ -113,9 +113,9 @@ func planted(ctx context.Context, program, plant string) (bool, error) {
 	return slices.ContainsFunc(edits, func(e overlay.Edit) bool { return slices.Contains(files, path.Join(overlay.Module, e.File)) }), err
 }
 
-// PlantsRelay reports whether a plant changes the relay program.
-func PlantsRelay(ctx context.Context, plant string) (bool, error) {
-	return planted(ctx, relayProgram, plant)
+// MutatesRelay reports whether a mutant changes the relay program.
+func MutatesRelay(ctx context.Context, mutant string) (bool, error) {
+	return mutates(ctx, relayProgram, mutant)
 }
 
 func goTool(ctx context.Context, args ...string) (string, error) {

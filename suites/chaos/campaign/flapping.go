@@ -59,8 +59,8 @@ func (r FlapResult) Failure() error {
 }
 
 // RunFlapping consumes a quorum queue with a delivery limit of 20 through 60
-// pauses. Point is one of [wire.FlapPoints]; plant may be empty.
-func RunFlapping(ctx context.Context, point wire.Point, plant string) (result FlapResult, err error) {
+// pauses. Point is one of [wire.FlapPoints]; mutant may be empty.
+func RunFlapping(ctx context.Context, point wire.Point, mutant string) (result FlapResult, err error) {
 	if err := checkEnvironment([]wire.Broker{wire.RabbitMQ}); err != nil {
 		return result, err
 	}
@@ -69,7 +69,7 @@ func RunFlapping(ctx context.Context, point wire.Point, plant string) (result Fl
 		return result, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	binary, err := build(ctx, dir, flapperProgram, plant)
+	binary, err := build(ctx, dir, flapperProgram, mutant)
 	if err != nil {
 		return result, err
 	}

@@ -37,7 +37,7 @@ func RunRelays(ctx context.Context, config FleetConfig) (result FleetResult, err
 		return result, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	binary, err := build(ctx, dir, relayProgram, config.Plant)
+	binary, err := build(ctx, dir, relayProgram, config.Mutant)
 	if err != nil {
 		return result, err
 	}

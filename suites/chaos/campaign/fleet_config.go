@@ -31,11 +31,11 @@ type FleetConfig struct {
 	// Old, if set, is a git revision. Half of the relays are built from it.
 	Old string
 
-	// Plant, if set, names a planted bug that the relays are built with.
-	Plant string
+	// Mutant, if set, names a mutant that the relays are built with.
+	Mutant string
 
 	// StallTimeout is the maximum time without progress. Defaults to 30 s, or to 10
-	// s with a plant, where a stall is expected.
+	// s with a mutant, where a stall is expected.
 	StallTimeout time.Duration
 
 	// Progress gets a line for each kill.
@@ -60,7 +60,7 @@ func (c FleetConfig) withDefaults() FleetConfig {
 	}
 	if c.StallTimeout == 0 {
 		c.StallTimeout = 30 * time.Second
-		if c.Plant != "" {
+		if c.Mutant != "" {
 			c.StallTimeout = 10 * time.Second
 		}
 	}

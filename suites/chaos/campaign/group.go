@@ -37,7 +37,7 @@ type group struct {
 	tracker   *tracker
 	log       func(format string, args ...any)
 
-	// setsTimers is false with a plant, whose few kills must all meet the messages of the broker.
+	// setsTimers is false with a mutant, whose few kills must all meet the messages of the broker.
 	setsTimers bool
 	timers     timers
 
@@ -63,7 +63,7 @@ func (c *campaign) consumers(ctx context.Context, db store, result *Result) erro
 		return err
 	}
 	g := &group{spec: s, queue: queue, store: db, load: newLoad(db.name, s.ofInbox()), tracker: newTracker(), log: c.logOf(s)}
-	g.setsTimers, g.timers.store = c.config.Plant == "" && s.point != wire.Worker500, db
+	g.setsTimers, g.timers.store = c.config.Mutant == "" && s.point != wire.Worker500, db
 	g.processes = &supervisor{
 		scenario:     g,
 		role:         "consumer",

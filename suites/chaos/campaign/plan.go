@@ -26,15 +26,15 @@ type Config struct {
 	// Callers prepare all their messages, so they have no batches.
 	MaxBatch int
 
-	// Plant, if set, names a planted bug that the children are built with.
-	Plant string
+	// Mutant, if set, names a mutant that the children are built with.
+	Mutant string
 
 	// Parallel is how many groups run at once. Most of a round is waiting.
 	// Defaults to 8.
 	Parallel int
 
 	// StallTimeout is the maximum time without progress. Defaults to 30 s, or to 10
-	// s with a plant, where a stall is expected.
+	// s with a mutant, where a stall is expected.
 	StallTimeout time.Duration
 
 	// Progress gets a line for each kill.
@@ -50,7 +50,7 @@ func (c Config) withDefaults() Config {
 	}
 	if c.StallTimeout == 0 {
 		c.StallTimeout = 30 * time.Second
-		if c.Plant != "" {
+		if c.Mutant != "" {
 			c.StallTimeout = 10 * time.Second
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestCatalogue_KnowsEveryPlant(t *testing.T) {
+func TestCatalogue_KnowsEveryMutant(t *testing.T) {
 	t.Parallel()
 
 	var known []string
@@ -26,19 +26,19 @@ func TestCatalogue_KnowsEveryPlant(t *testing.T) {
 	require.ElementsMatch(t, overlay.Names(), known)
 }
 
-// For a change, CI runs only the first proof of each plant. So it would not notice that
+// For a change, CI runs only the first proof of each mutant. So it would not notice that
 // another proof was renamed or moved.
 func TestCatalogue_ProofsExist(t *testing.T) {
 	t.Parallel()
 
 	declared := map[string][]string{}
-	for _, pl := range catalogue() {
-		for _, p := range pl.proofs {
+	for _, m := range catalogue() {
+		for _, p := range m.proofs {
 			if declared[p.pkg] == nil {
 				declared[p.pkg] = testsOf(t, p.pkg)
 			}
 			test, _, _ := strings.Cut(p.test, "/")
-			require.True(t, slices.Contains(declared[p.pkg], test), "plant %s: %s has no %s", pl.name, p.pkg, test)
+			require.True(t, slices.Contains(declared[p.pkg], test), "mutant %s: %s has no %s", m.name, p.pkg, test)
 		}
 	}
 }
@@ -59,15 +59,15 @@ func testsOf(t *testing.T, pkg string) []string {
 	return names
 }
 
-// module writes a module with a plant, "broken", and tests that catch or miss
+// module writes a module with a mutant, "broken", and tests that catch or miss
 // it.
 func module(t *testing.T) *builder {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":  "module example.com/planted\n\ngo 1.26\n",
-		"well.go": "package planted\n\nfunc answer() int { return 42 }\n",
-		"planted_test.go": `package planted
+		"go.mod":  "module example.com/mutated\n\ngo 1.26\n",
+		"well.go": "package mutated\n\nfunc answer() int { return 42 }\n",
+		"mutated_test.go": `package mutated
 
 import (
 	"os"
@@ -75,7 +75,7 @@ import (
 )
 
 func TestSees(t *testing.T) {
-	if answer() != 42 || os.Getenv("PLANTED") != "" {
+	if answer() != 42 || os.Getenv("MUTATED") != "" {
 		t.Fatalf("answers %d", answer())
 	}
 }
@@ -89,11 +89,11 @@ func TestSkipped(t *testing.T) { t.Skip("no service") }
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	}
-	plants := map[string]overlay.Plant{"broken": {
+	mutants := map[string]overlay.Mutant{"broken": {
 		{File: "well.go", Old: "42", New: "41"},
 		{File: "other/other_test.go", Old: "{}", New: "{ undefined() }"},
 	}}
-	return &builder{root: dir, dir: t.TempDir(), find: func(name string) (overlay.Plant, error) { return plants[name], nil }}
+	return &builder{root: dir, dir: t.TempDir(), find: func(name string) (overlay.Mutant, error) { return mutants[name], nil }}
 }
 
 func TestProve(t *testing.T) {
@@ -103,14 +103,14 @@ func TestProve(t *testing.T) {
 	tests := []struct {
 		name  string
 		proof proof
-		want  string // the expected error; empty if the plant is caught
+		want  string // the expected error; empty if the mutant is caught
 	}{
 		{name: "Caught", proof: proof{pkg: ".", test: "TestSees"}},
 		{name: "CaughtForTheRightReason", proof: proof{pkg: ".", test: "TestSees", shows: `answers 41`}},
-		{name: "CaughtInAChild", proof: proof{pkg: ".", test: "TestSees", plantEnv: "PLANTED", shows: `answers 42`}},
+		{name: "CaughtInAChild", proof: proof{pkg: ".", test: "TestSees", mutantEnv: "MUTATED", shows: `answers 42`}},
 		{name: "WrongReason", proof: proof{pkg: ".", test: "TestSees", shows: `answers 40`}, want: "TestSees failed, but not with answers 40"},
-		{name: "NotCaught", proof: proof{pkg: ".", test: "TestBlind"}, want: "TestBlind passes with the plant"},
-		{name: "FailsAnyway", proof: proof{pkg: ".", test: "TestFails"}, want: "TestFails fails without a plant too"},
+		{name: "NotCaught", proof: proof{pkg: ".", test: "TestBlind"}, want: "TestBlind passes with the mutant"},
+		{name: "FailsAnyway", proof: proof{pkg: ".", test: "TestFails"}, want: "TestFails fails without a mutant too"},
 		{name: "Skipped", proof: proof{pkg: ".", test: "TestSkipped"}, want: "it was skipped"},
 		{name: "NoSuchTest", proof: proof{pkg: ".", test: "TestNowhere"}, want: "no such test"},
 		{name: "DoesNotCompile", proof: proof{pkg: "./other", test: "TestOther"}, want: "TestOther did not run"},
@@ -121,15 +121,15 @@ func TestProve(t *testing.T) {
 
 			var progress bytes.Buffer
 
-			results := prove(t.Context(), module(t), []plant{{"broken", []proof{tt.proof}}}, &progress)
+			results := prove(t.Context(), module(t), []mutant{{"broken", []proof{tt.proof}}}, &progress)
 
 			require.Len(t, results, 1)
 			if tt.want == "" {
 				require.NoError(t, results[0].err)
-				require.Equal(t, "PLANT broken caught=true by=TestSees", results[0].String())
+				require.Equal(t, "MUTANT broken caught=true by=TestSees", results[0].String())
 			} else {
 				require.ErrorContains(t, results[0].err, tt.want)
-				require.Contains(t, results[0].String(), "PLANT broken caught=false by=")
+				require.Contains(t, results[0].String(), "MUTANT broken caught=false by=")
 			}
 		})
 	}
@@ -138,7 +138,7 @@ func TestProve(t *testing.T) {
 func TestChoose(t *testing.T) {
 	t.Parallel()
 
-	all := []plant{{name: "a"}, {name: "b"}}
+	all := []mutant{{name: "a"}, {name: "b"}}
 	chosen, err := choose(all, []string{"b"})
 	require.NoError(t, err)
 	require.Equal(t, all[1:], chosen)
@@ -146,16 +146,16 @@ func TestChoose(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, all, chosen)
 	_, err = choose(all, []string{"c"})
-	require.EqualError(t, err, `unknown plant "c"`)
+	require.EqualError(t, err, `unknown mutant "c"`)
 }
 
 func TestWithProofs(t *testing.T) {
 	t.Parallel()
 
-	all := []plant{{"a", []proof{{test: "TestQuick"}, {test: "TestSlow"}}}}
+	all := []mutant{{"a", []proof{{test: "TestQuick"}, {test: "TestSlow"}}}}
 	first, err := withProofs(all, "first")
 	require.NoError(t, err)
-	require.Equal(t, []plant{{"a", []proof{{test: "TestQuick"}}}}, first)
+	require.Equal(t, []mutant{{"a", []proof{{test: "TestQuick"}}}}, first)
 	every, err := withProofs(all, "all")
 	require.NoError(t, err)
 	require.Len(t, every[0].proofs, 2)
@@ -171,5 +171,5 @@ func TestOmitOtherTests(t *testing.T) {
 	edits, err := omitOtherTests(fstest.MapFS{"a/a_test.go": {Data: []byte(source)}}, "./a", []proof{{test: "TestCut/Handled"}})
 
 	require.NoError(t, err)
-	require.Equal(t, overlay.Plant{{File: "a/a_test.go", Old: "\nfunc TestCu(t *testing.T)", New: "\nfunc _(t *testing.T)"}}, edits)
+	require.Equal(t, overlay.Mutant{{File: "a/a_test.go", Old: "\nfunc TestCu(t *testing.T)", New: "\nfunc _(t *testing.T)"}}, edits)
 }

@@ -14,26 +14,26 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// proof is a test that must fail with a plant and pass without.
+// proof is a test that must fail with a mutant and pass without.
 type proof struct {
 	pkg  string
 	test string // TestName or TestName/Subtest
 	env  []string
 
-	// plantEnv, if set, is the variable that selects the plant for child
-	// processes. Otherwise the test itself is built with the plant.
-	plantEnv string
+	// mutantEnv, if set, is the variable that selects the mutant for child
+	// processes. Otherwise the test itself is built with the mutant.
+	mutantEnv string
 
 	// shows, if set, must match the output, which confirms that the test failed
 	// for the right reason.
 	shows string
 }
 
-// tries is the maximum number of runs to catch a plant. Kill timing and races
+// tries is the maximum number of runs to catch a mutant. Kill timing and races
 // are random, so one run may miss it.
 const tries = 8
 
-// unit is a test that is built with the plant.
+// unit is a test that is built with the mutant.
 func unit(pkg, test string) proof { return proof{pkg: pkg, test: test} }
 
 // progress plays the fixed seeds of a judge of progress, which must find that promise broken.
@@ -41,64 +41,64 @@ func progress(judge, promise string) proof {
 	return proof{pkg: "./suites/inboxmodel", test: "TestMixed_Progress/" + judge, shows: "PROMISE BROKEN: " + promise}
 }
 
-// chaos kills consumers that are built with the plant; afterwards counter must
+// chaos kills consumers that are built with the mutant; afterwards counter must
 // not be 0.
 func chaos(broker, point string, kills int, counter string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos", plantEnv: "CHAOS_PLANT",
+		pkg: "./suites/chaos", test: "TestChaos", mutantEnv: "CHAOS_MUTANT",
 		env:   []string{"CHAOS_BROKER=" + broker, "CHAOS_POINT=" + point, "CHAOS_KILLS=" + strconv.Itoa(kills)},
 		shows: `(?m)CHAOS kills=.* ` + counter + `=[1-9]`,
 	}
 }
 
-// relays kills relays that are built with the plant; afterwards counter must not
+// relays kills relays that are built with the mutant; afterwards counter must not
 // be 0.
 func relays(point, counter string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos_Relays", plantEnv: "CHAOS_PLANT",
+		pkg: "./suites/chaos", test: "TestChaos_Relays", mutantEnv: "CHAOS_MUTANT",
 		env:   []string{"CHAOS_POINT=" + point},
 		shows: `(?m)CHAOS broker=.* ` + counter + `=[1-9]`,
 	}
 }
 
-// clients kills provider clients that are built with the plant; afterwards counter
+// clients kills provider clients that are built with the mutant; afterwards counter
 // must not be 0.
 func clients(point string, kills int, counter string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos_Calls", plantEnv: "CHAOS_PLANT",
+		pkg: "./suites/chaos", test: "TestChaos_Calls", mutantEnv: "CHAOS_MUTANT",
 		env:   []string{"CHAOS_POINT=" + point, "CHAOS_KILLS=" + strconv.Itoa(kills)},
 		shows: `(?m)CHAOS kills=.* ` + counter + `=[1-9]`,
 	}
 }
 
-// archives kills archiving purges that are built with the plant. An event must
+// archives kills archiving purges that are built with the mutant. An event must
 // then be lost.
 func archives(point string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos_Archive", plantEnv: "CHAOS_PLANT",
+		pkg: "./suites/chaos", test: "TestChaos_Archive", mutantEnv: "CHAOS_MUTANT",
 		env:   []string{"CHAOS_POINT=" + point},
 		shows: `(?m)CHAOS kills=.* lost=[1-9]`,
 	}
 }
 
 // String identifies the proof. Proofs with equal names share one run without a
-// plant.
+// mutant.
 func (p proof) String() string { return strings.Join(append([]string{p.pkg, p.test}, p.env...), " ") }
 
-// passes returns an error unless the proof passes without a plant.
+// passes returns an error unless the proof passes without a mutant.
 func (p proof) passes(ctx context.Context, b *builder) error {
-	if out, err := p.run(ctx, b, plant{}, nil); err != nil {
-		return fmt.Errorf("%s fails without a plant too: %w\n%s", p.test, err, out)
+	if out, err := p.run(ctx, b, mutant{}, nil); err != nil {
+		return fmt.Errorf("%s fails without a mutant too: %w\n%s", p.test, err, out)
 	}
 	return nil
 }
 
-// catches returns an error unless the proof catches the plant. A build error, a
+// catches returns an error unless the proof catches the mutant. A build error, a
 // skip, or a failure for another reason does not count.
-func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
-	builtWith, env := pl, []string(nil)
-	if p.plantEnv != "" {
-		builtWith, env = plant{}, []string{p.plantEnv + "=" + pl.name}
+func (p proof) catches(ctx context.Context, b *builder, m mutant) error {
+	builtWith, env := m, []string(nil)
+	if p.mutantEnv != "" {
+		builtWith, env = mutant{}, []string{p.mutantEnv + "=" + m.name}
 	}
 	failed := regexp.MustCompile(`(?m)^\s*--- FAIL: ` + p.test + `\b`)
 	var missed error
@@ -106,7 +106,7 @@ func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
 		out, err := p.run(ctx, b, builtWith, env)
 		switch {
 		case err == nil:
-			missed = fmt.Errorf("%s passes with the plant", p.test)
+			missed = fmt.Errorf("%s passes with the mutant", p.test)
 		case !failed.MatchString(out):
 			return fmt.Errorf("%s did not run: %w\n%s", p.test, err, out)
 		case p.shows != "" && !regexp.MustCompile(p.shows).MatchString(out):
@@ -120,8 +120,8 @@ func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
 
 // run runs the test with all services required, and checks that it was not
 // skipped.
-func (p proof) run(ctx context.Context, tests *builder, pl plant, env []string) (out string, err error) {
-	binary, err := tests.binary(ctx, p.pkg, pl)
+func (p proof) run(ctx context.Context, tests *builder, m mutant, env []string) (out string, err error) {
+	binary, err := tests.binary(ctx, p.pkg, m)
 	if err != nil {
 		return "", err
 	}

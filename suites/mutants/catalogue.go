@@ -1,14 +1,14 @@
 package main
 
-// plant names a known bug of package overlay. All its proofs must catch it.
+// mutant names a known bug of package overlay. All its proofs must catch it.
 // For each change, CI runs only the first, which should be the quickest.
-type plant struct {
+type mutant struct {
 	name   string
 	proofs []proof
 }
 
-func catalogue() []plant {
-	return []plant{
+func catalogue() []mutant {
+	return []mutant{
 		{"no-claim", []proof{ // every copy wins the claim
 			unit("./inbox", "TestConcurrency_FiftyCopiesInTwoProcesses"),
 			unit("./suites/inboxmodel", "TestCut/Handled"),

@@ -11,23 +11,23 @@ import (
 	"time"
 )
 
-// result is the outcome for one plant.
+// result is the outcome for one mutant.
 type result struct {
-	plant plant
-	err   error // the joined errors of the plant's proofs
+	mutant mutant
+	err    error // the joined errors of the mutant's proofs
 }
 
 func (r result) caught() bool { return r.err == nil }
 
-// String returns the plant's line of the report.
+// String returns the mutant's line of the report.
 func (r result) String() string {
 	var by []string
-	for _, p := range r.plant.proofs {
+	for _, p := range r.mutant.proofs {
 		if !slices.Contains(by, p.test) {
 			by = append(by, p.test)
 		}
 	}
-	return fmt.Sprintf("PLANT %s caught=%t by=%s", r.plant.name, r.caught(), strings.Join(by, ","))
+	return fmt.Sprintf("MUTANT %s caught=%t by=%s", r.mutant.name, r.caught(), strings.Join(by, ","))
 }
 
 // job is one run of one proof.
@@ -37,30 +37,30 @@ type job struct {
 	err  error
 }
 
-// prove runs every proof with its plant, and once without.
-func prove(ctx context.Context, b *builder, plants []plant, progress io.Writer) []result {
+// prove runs every proof with its mutant, and once without.
+func prove(ctx context.Context, b *builder, mutants []mutant, progress io.Writer) []result {
 	var jobs []*job
 	add := func(name string, do func() error) *job {
 		j := &job{name: name, do: do}
 		jobs = append(jobs, j)
 		return j
 	}
-	needed := make([][]*job, len(plants)) // the jobs that must succeed for each plant
+	needed := make([][]*job, len(mutants)) // the jobs that must succeed for each mutant
 	baseline := map[string]*job{}
-	for i, pl := range plants {
-		for _, p := range pl.proofs {
+	for i, m := range mutants {
+		for _, p := range m.proofs {
 			if baseline[p.String()] == nil {
-				baseline[p.String()] = add("without a plant    "+p.String(), func() error { return p.passes(ctx, b) })
+				baseline[p.String()] = add("without a mutant    "+p.String(), func() error { return p.passes(ctx, b) })
 			}
-			catching := add(fmt.Sprintf("%-18s %s", pl.name, p), func() error { return p.catches(ctx, b, pl) })
+			catching := add(fmt.Sprintf("%-18s %s", m.name, p), func() error { return p.catches(ctx, b, m) })
 			needed[i] = append(needed[i], catching, baseline[p.String()])
 		}
 	}
 	runAll(jobs, progress)
 
-	results := make([]result, len(plants))
-	for i, pl := range plants {
-		results[i].plant = pl
+	results := make([]result, len(mutants))
+	for i, m := range mutants {
+		results[i].mutant = m
 		for _, j := range needed[i] {
 			results[i].err = errors.Join(results[i].err, j.err)
 		}

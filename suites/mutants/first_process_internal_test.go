@@ -24,22 +24,22 @@ exec "$@"
 
 // A rare race shows in one process, and not in the next. The test script once ran a failed
 // test again, and so it passed with 241 of 300 messages out of order.
-func TestPlantInTheFirstProcess(t *testing.T) {
+func TestMutantInTheFirstProcess(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	root, err := services.Root()
 	require.NoError(t, err)
 	b := &builder{root: root, dir: t.TempDir(), find: overlay.Find}
-	plants, err := choose(catalogue(), []string{"no-lanes", "record-before-work"}) // the second loses a message
+	mutants, err := choose(catalogue(), []string{"no-lanes", "record-before-work"}) // the second loses a message
 	require.NoError(t, err)
-	for _, pl := range plants {
-		t.Run(pl.name, func(t *testing.T) { // one after another, so that they share compiled packages
-			first := pl.proofs[0]
-			planted, err := b.binary(t.Context(), first.pkg, pl)
+	for _, m := range mutants {
+		t.Run(m.name, func(t *testing.T) { // one after another, so that they share compiled packages
+			first := m.proofs[0]
+			mutated, err := b.binary(t.Context(), first.pkg, m)
 			require.NoError(t, err)
 			script := filepath.Join(t.TempDir(), "exec.sh")
-			require.NoError(t, os.WriteFile(script, fmt.Appendf(nil, replaceOnce, planted), 0o700))
+			require.NoError(t, os.WriteFile(script, fmt.Appendf(nil, replaceOnce, mutated), 0o700))
 			runTests := func() (string, error) {
 				cmd := exec.CommandContext(t.Context(), "scripts/gotest.sh", first.pkg, "-count=1", "-exec="+script, "-run=^"+first.test+"$")
 				cmd.Dir = root
@@ -52,7 +52,7 @@ func TestPlantInTheFirstProcess(t *testing.T) {
 			require.Contains(t, out, "--- FAIL: "+first.test)
 
 			out, err = runTests()
-			require.NoError(t, err, "only the first process has the plant:\n%s", out)
+			require.NoError(t, err, "only the first process has the mutant:\n%s", out)
 		})
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// plant is a transport with one fault.
-type plant struct {
+// mutant is a transport with one fault.
+type mutant struct {
 	name   string
 	damage func(transporttest.Transport) transporttest.Transport
 	breaks []string // subtests that must fail
@@ -25,13 +25,13 @@ type plant struct {
 	on *broker
 }
 
-func plants() []plant {
-	return slices.Concat(publisherPlants(), messagePlants(), settlePlants(), orderPlants(), runPlants(), pausePlants(), memberPlants(),
-		leasePlants(), outagePlants(), undeclaredLimits(), plantsUnderLimits())
+func mutants() []mutant {
+	return slices.Concat(publisherMutants(), messageMutants(), settleMutants(), orderMutants(), runMutants(), pauseMutants(), memberMutants(),
+		leaseMutants(), outageMutants(), undeclaredLimits(), mutantsUnderLimits())
 }
 
-func publisherPlants() []plant {
-	return []plant{
+func publisherMutants() []mutant {
+	return []mutant{
 		{
 			name: "confirms-lost-messages",
 			damage: publisher(func(ctx context.Context, inner handler.Publisher, msgs []*handler.Message) []error {
@@ -71,8 +71,8 @@ func publisherPlants() []plant {
 	}
 }
 
-func messagePlants() []plant {
-	return []plant{
+func messageMutants() []mutant {
+	return []mutant{
 		{
 			name:   "drops-causation-id",
 			damage: delivery(func(d *handler.Delivery) { d.Message.CausationID = "" }),
@@ -153,8 +153,8 @@ func messagePlants() []plant {
 	}
 }
 
-func settlePlants() []plant {
-	return []plant{
+func settleMutants() []mutant {
+	return []mutant{
 		{
 			name:   "swaps-neighbours",
 			damage: sink(func(inner handler.Sink) handler.Sink { return &swapper{inner: inner} }),
@@ -164,7 +164,7 @@ func settlePlants() []plant {
 			name: "never-acknowledges",
 			damage: delivery(func(d *handler.Delivery) {
 				returned := d.Returned
-				d.Settled = func() { returned(errors.New("planted")) }
+				d.Settled = func() { returned(errors.New("mutated")) }
 			}),
 			breaks: []string{"SettledIsNotRedelivered", "SettledFromAnyGoroutine", "RunAgain"},
 		},
@@ -223,8 +223,8 @@ func settlePlants() []plant {
 	}
 }
 
-func orderPlants() []plant {
-	return []plant{
+func orderMutants() []mutant {
+	return []mutant{
 		{
 			name: "requeues-at-the-end",
 			damage: func(tr transporttest.Transport) transporttest.Transport {
@@ -265,8 +265,8 @@ func orderPlants() []plant {
 	}
 }
 
-func runPlants() []plant {
-	return []plant{
+func runMutants() []mutant {
+	return []mutant{
 		{
 			name: "skips-drain",
 			damage: source(func(s handler.Source) handler.Source {
@@ -301,8 +301,8 @@ func runPlants() []plant {
 	}
 }
 
-func pausePlants() []plant {
-	return []plant{
+func pauseMutants() []mutant {
+	return []mutant{
 		{
 			name:   "ignores-pause",
 			damage: source(func(s handler.Source) handler.Source { return &pausing{Source: s, pause: func() {}, resume: func() {}} }),
@@ -355,8 +355,8 @@ func pausePlants() []plant {
 	}
 }
 
-func memberPlants() []plant {
-	return []plant{
+func memberMutants() []mutant {
+	return []mutant{
 		{
 			name: "shares-nothing",
 			damage: func(tr transporttest.Transport) transporttest.Transport {

@@ -1,12 +1,12 @@
-// Command plants injects known bugs (plants) one at a time, and checks that the
+// Command mutants injects mutants, which are known bugs, one at a time, and checks that the
 // designated tests (proofs) catch them.
 //
-//	go run ./suites/plants [-proofs first] [NAME,...]
+//	go run ./suites/mutants [-proofs first] [NAME,...]
 //
-// It prints one line per plant and a summary, and exits with status 1 unless
+// It prints one line per mutant and a summary, and exits with status 1 unless
 // all are caught. Every proof also runs without a bug, because a test that
 // always fails proves nothing. With SEMEL_TEST_BATCH=10 the proofs use batches.
-// With -proofs first, each plant gets only its first proof.
+// With -proofs first, each mutant gets only its first proof.
 package main
 
 import (
@@ -31,27 +31,27 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, os.Args[1:], os.Stdout, os.Stderr); err != nil {
-		fmt.Fprintln(os.Stderr, "plants:", err)
+		fmt.Fprintln(os.Stderr, "mutants:", err)
 		os.Exit(1)
 	}
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	flags := flag.NewFlagSet("plants", flag.ContinueOnError)
+	flags := flag.NewFlagSet("mutants", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	proofs := flags.String("proofs", "all", "the proofs of each plant to run: all or first")
+	proofs := flags.String("proofs", "all", "the proofs of each mutant to run: all or first")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
 	names := strings.Fields(strings.ReplaceAll(strings.Join(flags.Args(), ","), ",", " "))
-	plants, err := choose(catalogue(), names)
+	mutants, err := choose(catalogue(), names)
 	if err != nil {
 		return err
 	}
-	if plants, err = withProofs(plants, *proofs); err != nil {
+	if mutants, err = withProofs(mutants, *proofs); err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "semel-plants-")
+	dir, err := os.MkdirTemp("", "semel-mutants-")
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return err
 	}
 	b := &builder{root: root, dir: dir, find: overlay.Find}
-	results := prove(ctx, b, plants, stderr)
+	results := prove(ctx, b, mutants, stderr)
 	caught := 0
 	for _, r := range results {
 		fmt.Fprintln(stdout, r)
@@ -69,38 +69,38 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 			caught++
 		}
 	}
-	fmt.Fprintf(stdout, "PLANTS n=%d caught=%d\n", len(results), caught)
+	fmt.Fprintf(stdout, "MUTANTS n=%d caught=%d\n", len(results), caught)
 	if caught < len(results) {
-		return fmt.Errorf("%d of %d plants were not caught", len(results)-caught, len(results))
+		return fmt.Errorf("%d of %d mutants were not caught", len(results)-caught, len(results))
 	}
 	return ctx.Err()
 }
 
-// withProofs returns the plants with "all" their proofs, or with the "first" of each.
-func withProofs(plants []plant, which string) ([]plant, error) {
+// withProofs returns the mutants with "all" their proofs, or with the "first" of each.
+func withProofs(mutants []mutant, which string) ([]mutant, error) {
 	switch which {
 	case "all":
-		return plants, nil
+		return mutants, nil
 	case "first":
-		plants = slices.Clone(plants)
-		for i := range plants {
-			plants[i].proofs = plants[i].proofs[:1]
+		mutants = slices.Clone(mutants)
+		for i := range mutants {
+			mutants[i].proofs = mutants[i].proofs[:1]
 		}
-		return plants, nil
+		return mutants, nil
 	}
 	return nil, fmt.Errorf("-proofs is %q: use all or first", which)
 }
 
-// choose returns the named plants, or all plants if names is empty.
-func choose(all []plant, names []string) ([]plant, error) {
+// choose returns the named mutants, or all mutants if names is empty.
+func choose(all []mutant, names []string) ([]mutant, error) {
 	if len(names) == 0 {
 		return all, nil
 	}
-	var chosen []plant
+	var chosen []mutant
 	for _, name := range names {
-		i := slices.IndexFunc(all, func(p plant) bool { return p.name == name })
+		i := slices.IndexFunc(all, func(m mutant) bool { return m.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("unknown plant %q", name)
+			return nil, fmt.Errorf("unknown mutant %q", name)
 		}
 		chosen = append(chosen, all[i])
 	}

@@ -1,9 +1,9 @@
 package overlay
 
-// plants returns all plants by name. The catalogue of suites/plants lists the tests
+// mutants returns all mutants by name. The catalogue of suites/mutants lists the tests
 // that must catch each.
-func plants() map[string]Plant {
-	return map[string]Plant{
+func mutants() map[string]Mutant {
+	return map[string]Mutant{
 		"no-claim": {
 			{"internal/tables/dedupstore/claim.go", "claimed[i] = tag.RowsAffected() == 1", "claimed[i] = tag.RowsAffected() >= 0"},
 			{"dedup/claim.go", "return tag.RowsAffected() == 1, err", "return tag.RowsAffected() >= 0, err"},
