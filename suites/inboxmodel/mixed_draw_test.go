@@ -46,7 +46,7 @@ const (
 )
 
 var (
-	// notWithRestore holds the features whose observations the judge cannot take back, and
+	// notWithRestore holds the features whose observations the checker cannot take back, and
 	// the messages that are not safe to send again.
 	notWithRestore = features{shadow, withoutID, twoIDs, reusedIDs, reopen, edit, importIDs, passDays}
 
@@ -75,7 +75,7 @@ type drawer struct {
 }
 
 func drawHistory(seed uint64) history {
-	if judgeOf(seed) != "" {
+	if checkerOf(seed) != "" {
 		return drawProgress(seed)
 	}
 	d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0))}
@@ -151,7 +151,7 @@ func (d *drawer) withRestore(steps []step) []step {
 	if d.chance(0.3) {
 		lost = append(lost, d.step(oneOf(d, features{settle, resume})))
 	}
-	if d.chance(0.6) { // after a fault, the judge requires no report until the service has been at rest
+	if d.chance(0.6) { // after a fault, the checker requires no report until the service has been at rest
 		lost = slices.Insert(lost, 0, d.step(settle))
 	}
 	return slices.Concat(steps[:from], lost, []step{d.step(oneOf(d, features{restore, restoreAndDeploy}))}, steps[to:])

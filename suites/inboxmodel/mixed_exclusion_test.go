@@ -56,8 +56,8 @@ func TestMixed_Exclusion(t *testing.T) {
 	require.Zero(t, v, "PROMISE BROKEN")
 }
 
-// judgeExclusion requires that no two handlers of one key have run at the same time.
-func (w *world) judgeExclusion(ctx context.Context) error {
+// checkExclusion requires that no two handlers of one key have run at the same time.
+func (w *world) checkExclusion(ctx context.Context) error {
 	var names, keys []string
 	w.seen.mu.Lock()
 	for _, m := range w.seen.fates {

@@ -164,7 +164,7 @@ type step struct {
 	Named bool   `json:",omitempty"`
 	Key   string `json:",omitempty"`
 
-	// Via is the way in for the messages of a history with a judge of progress. A backlog has Times
+	// Via is the way in for the messages of a history with a checker of progress. A backlog has Times
 	// messages for each of its Keys, and the users' transactions have Times callers.
 	Via  feature  `json:",omitempty"`
 	Keys []string `json:",omitempty"`
@@ -176,7 +176,7 @@ type step struct {
 	Settings features `json:",omitempty"`
 }
 
-// sent is one message of the producer. The judge counts effects by its name, which
+// sent is one message of the producer. The checker counts effects by its name, which
 // travels in a header that the engine does not interpret.
 type sent struct {
 	Name, ID, AliasID, Type, Key, Body string
@@ -193,7 +193,7 @@ type sent struct {
 	Unwanted feature `json:",omitempty"`
 
 	// Calls lists what the transaction of its request asks of Semel, and HandlerCalls what its handler does.
-	// The handler stores for the key Partner. Only histories with a judge of progress have these.
+	// The handler stores for the key Partner. Only histories with a checker of progress have these.
 	Calls, HandlerCalls features `json:",omitempty"`
 	Partner             string   `json:",omitempty"`
 

@@ -184,7 +184,7 @@ func (w *world) replayUntilNoneIsOpen(ctx context.Context) error {
 		if err := w.operate(ctx, step{Do: replay, All: true}); err != nil {
 			return err
 		}
-		if err := w.settleAndJudge(ctx); err != nil {
+		if err := w.settleAndCheck(ctx); err != nil {
 			return err
 		}
 	}

@@ -64,7 +64,7 @@ func (c *consumer) comesToRest() bool {
 	return false
 }
 
-// noteStart tells the judge if a handler or a prepare function starts during a pause.
+// noteStart tells the checker if a handler or a prepare function starts during a pause.
 func (c *consumer) noteStart(msg *handler.Message) {
 	if c.mustRest.Load() {
 		c.w.seen.startedInPause.CompareAndSwap(nil, new(nameOf(msg)))

@@ -85,7 +85,7 @@ func (w *world) rewriteRecords(ctx context.Context) error {
 	})
 }
 
-// restore takes the database back to the backup. It judges the reaction of the processes, and
+// restore takes the database back to the backup. It checks the reaction of the processes, and
 // then follows the manual. A history has at most one restore.
 func (w *world) restore(ctx context.Context, s step) error {
 	if w.backup == nil {
@@ -94,7 +94,7 @@ func (w *world) restore(ctx context.Context, s step) error {
 	for began := time.Now(); time.Since(began) < s.For && !w.isAcknowledged(ctx); {
 		time.Sleep(tick)
 	}
-	if err := errors.Join(w.awaitKnownPause(), w.judgeFalseLoss(ctx)); err != nil {
+	if err := errors.Join(w.awaitKnownPause(), w.checkFalseLoss(ctx)); err != nil {
 		return err
 	}
 	sampled := w.seen.sampledSince(w.backup.sent)
@@ -102,14 +102,14 @@ func (w *world) restore(ctx context.Context, s step) error {
 		return err
 	}
 	if s.Do == restoreAndDeploy {
-		if err := w.judgeShutdown(ctx, sampled); err != nil {
+		if err := w.checkShutdown(ctx, sampled); err != nil {
 			return err
 		}
 		return w.followManual(ctx)
 	}
-	err := w.judgeReaction(ctx, sampled)
+	err := w.checkReaction(ctx, sampled)
 	for began := time.Now(); err != nil && time.Since(began) < stallTimeout; time.Sleep(tick) {
-		err = w.judgeReaction(ctx, sampled)
+		err = w.checkReaction(ctx, sampled)
 	}
 	if err != nil {
 		return err
@@ -157,8 +157,8 @@ func (w *world) loadBackup(ctx context.Context) error {
 	})
 }
 
-// judgeShutdown stops all processes at once, which leaves them only their last checks.
-func (w *world) judgeShutdown(ctx context.Context, sampled map[*life]string) error {
+// checkShutdown stops all processes at once, which leaves them only their last checks.
+func (w *world) checkShutdown(ctx context.Context, sampled map[*life]string) error {
 	began := time.Now()
 	for _, c := range w.consumers {
 		c.cancel()
@@ -166,11 +166,11 @@ func (w *world) judgeShutdown(ctx context.Context, sampled map[*life]string) err
 	if err := w.stopService(); err != nil || time.Since(began) >= lastChecksLimit {
 		return err
 	}
-	return w.judgeReaction(ctx, sampled)
+	return w.checkReaction(ctx, sampled)
 }
 
-// judgeReaction requires the pause and the report of a loss from each process that has not crashed.
-func (w *world) judgeReaction(ctx context.Context, sampled map[*life]string) error {
+// checkReaction requires the pause and the report of a loss from each process that has not crashed.
+func (w *world) checkReaction(ctx context.Context, sampled map[*life]string) error {
 	state, err := consumerpause.NewStore(w.Schema).Load(ctx, w.pool, w.consumerName())
 	if err != nil {
 		return err
@@ -211,8 +211,8 @@ func (w *world) followManual(ctx context.Context) (err error) {
 	return errors.Join(err, w.replaceCrashed())
 }
 
-// judgeFalseLoss allows no report of a loss before a restore.
-func (w *world) judgeFalseLoss(ctx context.Context) error {
+// checkFalseLoss allows no report of a loss before a restore.
+func (w *world) checkFalseLoss(ctx context.Context) error {
 	losses, err := w.losses(ctx)
 	if len(losses) > 0 && w.restoredAt.IsZero() {
 		return &broken{verdict{falseLoss, fmt.Sprintf("%+v", losses)}}

@@ -51,7 +51,7 @@ func (c *consumer) route(h handler.Func) handler.Func {
 	if c.settings.has(prepared) {
 		route = handler.Prepared(c.prepareBooking, func(ctx context.Context, tx pgx.Tx, _ booking, name string, msg *handler.Message) error {
 			if name != nameOf(msg) {
-				return nil // the judge finds that the message is lost
+				return nil // the checker finds that the message is lost
 			}
 			return h(ctx, tx, passOf(ctx).msg)
 		})

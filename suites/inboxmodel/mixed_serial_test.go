@@ -35,7 +35,7 @@ func TestMixed_Serial(t *testing.T) {
 }
 
 // A mismatch becomes a letter while earlier messages of its key are still stored. Its replay has its
-// own lane, and passes them. The judge took that for a broken order.
+// own lane, and passes them. The checker took that for a broken order.
 func TestMixed_SerialReplayPassesStored(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -76,21 +76,21 @@ func asSerial(settings features) features {
 
 // overtookSerially reports whether second took effect before first, although one serial process had
 // received them in their order. Their keys and their failed attempts do not matter.
-func (j *judge) overtookSerially(first, second *fate) bool {
-	tookEffect := j.effects[first.Name][0].Moment
-	if j.effects[second.Name][0].Moment >= tookEffect || j.settings.has(twoProcesses) || j.settings.has(autoRecover) {
+func (c *checker) overtookSerially(first, second *fate) bool {
+	tookEffect := c.effects[first.Name][0].Moment
+	if c.effects[second.Name][0].Moment >= tookEffect || c.settings.has(twoProcesses) || c.settings.has(autoRecover) {
 		return false
 	}
-	mayBeStored := slices.ContainsFunc(j.fates, func(m *fate) bool {
+	mayBeStored := slices.ContainsFunc(c.fates, func(m *fate) bool {
 		return slices.ContainsFunc(m.handovers, func(h handover) bool { return h.at <= tookEffect && (h.nearLimit || h.stores()) })
 	})
-	lostItsPlace := len(first.reasons) > 0 || first.displaced || j.looksLikeRedelivery(first)
-	return !mayBeStored && !lostItsPlace && j.allLives(period{to: tookEffect}, func(l *life) bool { return l.settings.has(serial) })
+	lostItsPlace := len(first.reasons) > 0 || first.displaced || c.looksLikeRedelivery(first)
+	return !mayBeStored && !lostItsPlace && c.allLives(period{to: tookEffect}, func(l *life) bool { return l.settings.has(serial) })
 }
 
 // mayBeSerialReplay reports whether m may have taken effect by a replay in a serial process. A replay
 // has its own lane there, so it can pass stored messages.
-func (j *judge) mayBeSerialReplay(m *fate) bool {
-	tookEffect := j.effects[m.Name][0].Moment
-	return len(m.reasons) > 0 && !j.allLives(period{tookEffect, tookEffect}, func(l *life) bool { return !l.settings.has(serial) })
+func (c *checker) mayBeSerialReplay(m *fate) bool {
+	tookEffect := c.effects[m.Name][0].Moment
+	return len(m.reasons) > 0 && !c.allLives(period{tookEffect, tookEffect}, func(l *life) bool { return !l.settings.has(serial) })
 }

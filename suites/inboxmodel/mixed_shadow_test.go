@@ -15,8 +15,8 @@ import (
 
 // A process with Shadow receives a message, and then a process without it receives a copy. If the
 // later copy commits first, shadow mode runs the earlier one as a duplicate, as the manual says.
-// The judge took the first handover for the original, and called those two effects doubled.
-func TestJudge_ShadowAndPlainCopyInEitherOrder(t *testing.T) {
+// The checker took the first handover for the original, and called those two effects doubled.
+func TestChecker_ShadowAndPlainCopyInEitherOrder(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
@@ -42,16 +42,16 @@ func TestJudge_ShadowAndPlainCopyInEitherOrder(t *testing.T) {
 			b.workOff(t, plain)
 
 			require.Equal(t, tt.wantEffects, b.Effects(t, "m1"))
-			require.Zero(t, judgeShadowThenPlain(period{1, 5}, period{4, 5}, tt.wantEffects))
+			require.Zero(t, checkShadowThenPlain(period{1, 5}, period{4, 5}, tt.wantEffects))
 		})
 	}
 }
 
-func TestJudge_ShadowExcusesOnlyItsOwnCopy(t *testing.T) {
+func TestChecker_ShadowExcusesOnlyItsOwnCopy(t *testing.T) {
 	t.Parallel()
 
-	require.Equal(t, doubled, judgeShadowThenPlain(period{1, 5}, period{4, 5}, 3).Broken)
-	require.Equal(t, doubled, judgeShadowThenPlain(period{1, 2}, period{4, 5}, 2).Broken,
+	require.Equal(t, doubled, checkShadowThenPlain(period{1, 5}, period{4, 5}, 3).Broken)
+	require.Equal(t, doubled, checkShadowThenPlain(period{1, 2}, period{4, 5}, 2).Broken,
 		"the process without Shadow must recognise a message that was acknowledged before its copy came")
 }
 
@@ -90,17 +90,17 @@ func (b *testBundle) workOff(t *testing.T, in *inbox.Inbox) {
 	require.NoError(t, <-done)
 }
 
-// judgeShadowThenPlain judges a message that was handed to a process with Shadow, and then to
+// checkShadowThenPlain checks a message that was handed to a process with Shadow, and then to
 // one without. Each period lasts from a handover to the next acknowledgement.
-func judgeShadowThenPlain(toShadow, toPlain period, effects int) verdict {
+func checkShadowThenPlain(toShadow, toPlain period, effects int) verdict {
 	inShadow, plain := &life{period{to: never}, features{shadow}}, &life{period{to: never}, nil}
 	m := &fate{sent: sent{Name: "m1", ID: "m1"}, handovers: []handover{
 		{at: toShadow.from, until: toShadow.to, to: inShadow, redelivered: true},
 		{at: toPlain.from, until: toPlain.to, to: plain, redelivered: true},
 	}}
-	j := &judge{observations: &observations{fates: []*fate{m}, lives: []*life{inShadow, plain}}, effects: map[string][]took{}}
+	c := &checker{observations: &observations{fates: []*fate{m}, lives: []*life{inShadow, plain}}, effects: map[string][]took{}}
 	for range effects {
-		j.effects[m.Name] = append(j.effects[m.Name], took{Name: m.Name, Moment: toPlain.to})
+		c.effects[m.Name] = append(c.effects[m.Name], took{Name: m.Name, Moment: toPlain.to})
 	}
-	return j.verdict()
+	return c.verdict()
 }

@@ -26,7 +26,7 @@ import (
 )
 
 // The mixed test switches on a random subset of the engine's features, and plays a random
-// history with them. Unlike TestModel it predicts no state. Its judge sees only the outside.
+// history with them. Unlike TestModel it predicts no state. Its checker sees only the outside.
 //
 //	mixed_history_test.go   the features, and a history as plain data
 //	mixed_draw_test.go      from a seed to a history
@@ -43,18 +43,18 @@ import (
 //	mixed_restore_test.go   backup and restore, and their promises
 //	mixed_kafka_test.go     Kafka with AutoRecover, in place of the queue
 //	mixed_seen_test.go      the observations of broker, handler and operator
-//	mixed_judge_test.go     the promises that those observations must keep
-//	mixed_shadow_test.go    the judge itself, with a shadow copy in either order
-//	mixed_rest_test.go      the judge itself, with a timer that runs after the rest
+//	mixed_checker_test.go     the promises that those observations must keep
+//	mixed_shadow_test.go    the checker itself, with a shadow copy in either order
+//	mixed_rest_test.go      the checker itself, with a timer that runs after the rest
 //	mixed_shrink_test.go    from a failing history to a short one
 //	progress_test.go        the seeds that ask whether a correct program keeps moving
 
 // Environment variables of the mixed test.
 const (
-	seedVariable     = "SEMEL_TEST_SEED"   // the only seed of TestMixed
-	durationVariable = "SEMEL_TEST_MIXED"  // how long TestMixed_FreshSeeds draws seeds
-	mutantVariable   = "SEMEL_TEST_MUTANT" // a known bug for the children
-	judgeVariable    = "SEMEL_TEST_JUDGE"  // the judge of progress that all fresh seeds have
+	seedVariable     = "SEMEL_TEST_SEED"    // the only seed of TestMixed
+	durationVariable = "SEMEL_TEST_MIXED"   // how long TestMixed_FreshSeeds draws seeds
+	mutantVariable   = "SEMEL_TEST_MUTANT"  // a known bug for the children
+	checkerVariable  = "SEMEL_TEST_CHECKER" // the checker of progress that all fresh seeds have
 	playerVariable   = "SEMEL_TEST_PLAYER"
 )
 
@@ -123,7 +123,7 @@ func TestMixed_Shortcut(t *testing.T) {
 }
 
 // Without Config.ID, a replayed copy is a new message, and Config.Prepare calls the provider again.
-// The judge knew that only from an effect, which a superseded message does not have.
+// The checker knew that only from an effect, which a superseded message does not have.
 func TestMixed_SupersededWithoutID(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -148,13 +148,13 @@ func TestMixed_FreshSeeds(t *testing.T) { //nolint:paralleltest // it uses all p
 
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv(durationVariable), "5m"))
 	require.NoError(t, err, durationVariable)
-	judge := feature(os.Getenv(judgeVariable))
-	require.True(t, judge == "" || progressJudges.has(judge), "%s must be one of %q", judgeVariable, progressJudges)
+	checker := feature(os.Getenv(checkerVariable))
+	require.True(t, checker == "" || progressCheckers.has(checker), "%s must be one of %q", checkerVariable, progressCheckers)
 	th := newTheatre(t, stageCount)
 	end := time.Now().Add(duration)
 	th.search(t, func(int) (uint64, bool) {
 		seed := rand.Uint64()
-		for judge != "" && judgeOf(seed) != judge {
+		for checker != "" && checkerOf(seed) != checker {
 			seed = rand.Uint64()
 		}
 		return seed, time.Now().Before(end)

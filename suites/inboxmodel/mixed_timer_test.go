@@ -72,7 +72,7 @@ func TestMixed_Timers(t *testing.T) {
 	require.Zero(t, newTheatre(t, 1).play(h))
 }
 
-// The manual says that a removed timer runs at once if its letter is reopened. The judge called that early.
+// The manual says that a removed timer runs at once if its letter is reopened. The checker called that early.
 func TestMixed_ReopenedTimer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -106,7 +106,7 @@ func TestMixed_NamedTimers(t *testing.T) {
 	require.Zero(t, newTheatre(t, 1).play(h))
 }
 
-// The judge let every timer run early that was ever discarded, even before that or without a reopening.
+// The checker let every timer run early that was ever discarded, even before that or without a reopening.
 func TestMixed_DiscardExcusesNoEarlyTimer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -117,7 +117,7 @@ func TestMixed_DiscardExcusesNoEarlyTimer(t *testing.T) {
 	w.seen.discard("a")
 
 	var found *broken
-	require.ErrorAs(t, w.judgeTimers(t.Context()), &found)
+	require.ErrorAs(t, w.checkTimers(t.Context()), &found)
 	require.Equal(t, early, found.Broken)
 }
 
@@ -291,7 +291,7 @@ const findBrokenTimer = `
 				) THEN '` + reordered + `'
 				WHEN f.n = 1 OR name = ANY ($1) OR name IN (SELECT message_text FROM dead_letters WHERE state = 'open') THEN NULL
 				WHEN s.state = 'behind' AND w.key IN (SELECT as_text(d.key) FROM dead_letters AS d WHERE d.state = 'open') THEN NULL
-				-- A process with BestEffort may still take messages past a letter. The last judgement has no such letter.
+				-- A process with BestEffort may still take messages past a letter. The last check has no such letter.
 				WHEN s.state <> 'scheduled' AND NOT $3 AND EXISTS (
 					SELECT FROM inbox_messages AS i JOIN dead_letters AS d ON d.id = i.dead_letter_id
 					WHERE i.parked_at IS NOT NULL AND d.state = 'open'
@@ -303,12 +303,12 @@ const findBrokenTimer = `
 		FROM wanted AS w
 		FULL JOIN (SELECT name, count(*) AS n, min(at) AS at, min(body) AS body, min(key) AS key FROM fired GROUP BY name) AS f USING (name)
 		LEFT JOIN (SELECT message AS name, state, ready_at FROM stored) AS s USING (name)
-	) AS judged
+	) AS checked
 	WHERE broken IS NOT NULL
 	LIMIT 1`
 
-// judgeTimers requires of each timer one effect, none before its time, and none after a cancel or a rollback.
-func (w *world) judgeTimers(ctx context.Context) error {
+// checkTimers requires of each timer one effect, none before its time, and none after a cancel or a rollback.
+func (w *world) checkTimers(ctx context.Context) error {
 	var v verdict
 	ever, still := w.seen.discarded()
 	err := w.pool.QueryRow(ctx, findBrokenTimer, still, ever, w.seen.wasAlwaysOrdered()).Scan(&v.Broken, &v.Detail)

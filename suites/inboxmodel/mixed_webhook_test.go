@@ -85,7 +85,7 @@ func asWebhooks(settings features) features {
 }
 
 // store calls Store. A caller that hangs up does so once the message is on its way to the database. That is
-// no fault of the service, so the judge still requires the order.
+// no fault of the service, so the checker still requires the order.
 func (c *consumer) store(msg *handler.Message) error {
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()

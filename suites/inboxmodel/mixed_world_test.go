@@ -110,7 +110,7 @@ func (w *world) play(ctx context.Context) (err error) {
 	if err := w.emptyTables(ctx); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(progressJudges, w.History.Settings.has) {
+	if slices.ContainsFunc(progressCheckers, w.History.Settings.has) {
 		return w.playProgress(ctx)
 	}
 	if w.History.Settings.has(autoRecover) {
@@ -185,7 +185,7 @@ func (w *world) take(ctx context.Context, s step) error {
 	return nil
 }
 
-// finish stops the faults, and asks the judge after each of the last steps. All failures are
+// finish stops the faults, and asks the checker after each of the last steps. All failures are
 // fixed, all letters are replayed, and each message comes once more.
 func (w *world) finish(ctx context.Context) error {
 	for _, c := range w.consumers {
@@ -196,7 +196,7 @@ func (w *world) finish(ctx context.Context) error {
 		steps = append(steps, step{Do: passDays, Days: retentionDays - 1}, step{Do: resend, All: true})
 	}
 	for _, s := range steps {
-		if err := errors.Join(w.take(ctx, s), w.settleAndJudge(ctx)); err != nil {
+		if err := errors.Join(w.take(ctx, s), w.settleAndCheck(ctx)); err != nil {
 			return err
 		}
 		if s.Do == fix || s.Do == resend {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The judges of progress. The settings of a history have at most one, which selects its kind of trouble.
+// The checkers of progress. The settings of a history have at most one, which selects its kind of trouble.
 const (
 	bystanders        feature = "bystanders"
 	usersTransactions feature = "transactions"
@@ -15,7 +15,7 @@ const (
 	noOperator        feature = "no-operator"
 )
 
-// Settings of a history with such a judge. It may also have batches, viaInbox and gate.
+// Settings of a history with such a checker. It may also have batches, viaInbox and gate.
 const (
 	threeReplicas feature = "three replicas"
 	withSource    feature = "an ordered source" // so the service chooses Strict
@@ -62,25 +62,25 @@ const (
 )
 
 var (
-	progressJudges   = features{bystanders, usersTransactions, restarts, noOperator}
+	progressCheckers = features{bystanders, usersTransactions, restarts, noOperator}
 	progressSettings = features{threeReplicas, webProcess, withRelay}
 )
 
-// A seed whose last three digits are at least firstProgressSeed has a judge of progress.
+// A seed whose last three digits are at least firstProgressSeed has a checker of progress.
 const firstProgressSeed = 800
 
-// From firstCarrierSeed on, the judges bystanders and noOperator have withCarrier.
+// From firstCarrierSeed on, the checkers bystanders and noOperator have withCarrier.
 const firstCarrierSeed = 920
 
-// judgeOf returns the judge of progress that a seed has, or "".
-func judgeOf(seed uint64) feature {
+// checkerOf returns the checker of progress that a seed has, or "".
+func checkerOf(seed uint64) feature {
 	if seed%1000 < firstProgressSeed {
 		return ""
 	}
-	return progressJudges[seed%uint64(len(progressJudges))]
+	return progressCheckers[seed%uint64(len(progressCheckers))]
 }
 
-// progressDrawer draws a history for a judge of progress.
+// progressDrawer draws a history for a checker of progress.
 type progressDrawer struct {
 	drawer
 	history
@@ -91,16 +91,16 @@ type progressDrawer struct {
 
 func drawProgress(seed uint64) history {
 	d := &progressDrawer{drawer: drawer{Rand: rand.New(rand.NewPCG(seed, 5))}}
-	judge := judgeOf(seed)
+	checker := checkerOf(seed)
 	deployments := []features{nil, {withSource}, {withSource}, {withSource, webProcess}, {viaInbox}}
-	switch judge {
+	switch checker {
 	case bystanders: // a strict ordering readies one row of a key at a time, so BestEffort has the harder job
 		deployments = append(deployments, nil, nil, nil, nil)
 	case restarts:
 		deployments = append(deployments, features{withSource, webProcess}, features{viaInbox, webProcess}, features{withSource, viaInbox, webProcess})
 	default:
 	}
-	d.Settings = slices.Concat(features{judge}, oneOf(&d.drawer, deployments), d.subset(features{threeReplicas}, 0.5), d.subset(features{batches}, 0.3))
+	d.Settings = slices.Concat(features{checker}, oneOf(&d.drawer, deployments), d.subset(features{threeReplicas}, 0.5), d.subset(features{batches}, 0.3))
 
 	ways := append(features{byTimer}, storingWays...)
 	if d.Settings.has(withSource) {
@@ -109,15 +109,15 @@ func drawProgress(seed uint64) history {
 	d.ways = append(d.subset(ways, 0.3), oneOf(&d.drawer, ways))
 	d.keys = []string{"a", "b", "c", "d", "e", "f", "g", ""}
 	switch hasCarrier := seed%1000 >= firstCarrierSeed; {
-	case judge == bystanders && hasCarrier:
+	case checker == bystanders && hasCarrier:
 		d.drawLimit()
-	case judge == noOperator && hasCarrier:
+	case checker == noOperator && hasCarrier:
 		d.drawLogin()
-	case judge == bystanders:
+	case checker == bystanders:
 		d.drawBystanders()
-	case judge == usersTransactions:
+	case checker == usersTransactions:
 		d.drawTransactions()
-	case judge == restarts:
+	case checker == restarts:
 		d.drawRestarts()
 	default:
 		d.drawFaults()

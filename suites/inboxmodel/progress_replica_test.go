@@ -134,7 +134,7 @@ func (w *progressWorld) stop(i int) error {
 	<-r.ended // Run has its own limit
 	go r.pool.Close()
 	w.replicas[i] = nil
-	return w.judgeAttempts(r)
+	return w.checkAttempts(r)
 }
 
 // crashAt schedules a crash for the next event of a kind. With 0, the process crashes now.

@@ -43,7 +43,7 @@ func (m sent) followUp() sent {
 	return sent{Name: name, ID: name, Type: m.Type, Key: m.Partner, Body: name, Takes: m.Takes}
 }
 
-// expect tells the judges that m must have an effect.
+// expect tells the checkers that m must have an effect.
 func (w *progressWorld) expect(m sent) {
 	w.seen.announce(m)
 	if m.HandlerCalls.has(byStoreTx) {

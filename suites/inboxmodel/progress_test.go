@@ -16,9 +16,9 @@ import (
 )
 
 // Some seeds of the mixed test ask whether a correct program keeps moving. Their processes are services
-// with default settings, because short timeouts would end a stall before a judge could see it.
+// with default settings, because short timeouts would end a stall before a checker could see it.
 //
-//	progress_test.go          the four judges
+//	progress_test.go          the four checkers
 //	progress_draw_test.go     their features, and the way from a seed to a history
 //	progress_world_test.go    plays a history: processes, troubled keys and faults
 //	progress_replica_test.go  one process, with its handler
@@ -34,7 +34,7 @@ const (
 	unknownCall    = "a passing fault has left an unknown call"
 )
 
-// TestMixed_Progress plays a few fixed seeds of each judge. It shrinks no history, so that a mutant fails it soon.
+// TestMixed_Progress plays a few fixed seeds of each checker. It shrinks no history, so that a mutant fails it soon.
 func TestMixed_Progress(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -71,9 +71,9 @@ func TestMixed_Progress(t *testing.T) {
 // findWaiting returns those of the names $1 that have no effect.
 const findWaiting = `SELECT name FROM unnest($1::text[]) AS name WHERE name NOT IN (SELECT name FROM took)`
 
-// judgeBystanders waits until all messages of healthy keys have their effects. The troubles last meanwhile.
+// checkBystanders waits until all messages of healthy keys have their effects. The troubles last meanwhile.
 // The deadline is shorter than the handler's timeout, which frees a stuck key's worker for a moment.
-func (w *progressWorld) judgeBystanders(ctx context.Context) error {
+func (w *progressWorld) checkBystanders(ctx context.Context) error {
 	var waiting []string
 	for _, m := range w.announced() {
 		if w.troubleOf(m.Key) == nil {
@@ -97,9 +97,9 @@ func (w *progressWorld) judgeBystanders(ctx context.Context) error {
 	return nil
 }
 
-// judgeAttempts requires that no attempt of a process has met a deadlock or failed, unless the history
+// checkAttempts requires that no attempt of a process has met a deadlock or failed, unless the history
 // has a reason for that. Semel repeats such an attempt, so only the counts show it.
-func (w *progressWorld) judgeAttempts(r *replica) error {
+func (w *progressWorld) checkAttempts(r *replica) error {
 	stats := r.inbox.Stats()
 	if !w.History.Settings.has(usersTransactions) || stats.Reruns+stats.FailedAttempts == 0 {
 		return nil
@@ -108,8 +108,8 @@ func (w *progressWorld) judgeAttempts(r *replica) error {
 		stats.Reruns, stats.FailedAttempts, w.seen.lastWarnings())}}
 }
 
-// judgeLetters requires that there is no dead letter. No message of these histories fails for ever.
-func (w *progressWorld) judgeLetters(ctx context.Context) error {
+// checkLetters requires that there is no dead letter. No message of these histories fails for ever.
+func (w *progressWorld) checkLetters(ctx context.Context) error {
 	letters, err := w.letters(ctx, "")
 	if err != nil || len(letters) == 0 {
 		return err
@@ -119,8 +119,8 @@ func (w *progressWorld) judgeLetters(ctx context.Context) error {
 		len(letters), nameOf(first.Message), first.Reason, w.seen.lastWarnings())}}
 }
 
-// judgeCalls requires that each message has made one booking at the carrier, and that the ledger knows of it.
-func (w *progressWorld) judgeCalls(ctx context.Context) error {
+// checkCalls requires that each message has made one booking at the carrier, and that the ledger knows of it.
+func (w *progressWorld) checkCalls(ctx context.Context) error {
 	if !w.History.Settings.has(withCarrier) {
 		return nil
 	}
@@ -140,9 +140,9 @@ func (w *progressWorld) judgeCalls(ctx context.Context) error {
 	return &broken{verdict{unknownCall, fmt.Sprintf("%d calls are not done. The last warnings:\n%s", open, w.seen.lastWarnings())}}
 }
 
-// judgeEffects requires one effect of each message, and the order of each key where the manual promises it.
+// checkEffects requires one effect of each message, and the order of each key where the manual promises it.
 // Progress must not be bought with either.
-func (w *progressWorld) judgeEffects(ctx context.Context) error {
+func (w *progressWorld) checkEffects(ctx context.Context) error {
 	rows, _ := w.pool.Query(ctx, `SELECT name, moment, day, edited FROM took`)
 	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[took])
 	if err != nil {

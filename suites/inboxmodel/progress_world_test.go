@@ -24,7 +24,7 @@ const (
 	slowHandler = 500 * time.Millisecond
 )
 
-// progressWorld plays a history that has a judge of progress. Its processes replace the world's consumers.
+// progressWorld plays a history that has a checker of progress. Its processes replace the world's consumers.
 type progressWorld struct {
 	*world
 
@@ -111,7 +111,7 @@ func (w *progressWorld) take(ctx context.Context, s step) error {
 	case breakLogin:
 		w.carrier.breakLogin(s.Times)
 	case awaitHealthy:
-		return w.judgeBystanders(ctx)
+		return w.checkBystanders(ctx)
 	case startProcess:
 		return w.start(ctx, i)
 	case stopProcess:
@@ -128,10 +128,10 @@ func (w *progressWorld) take(ctx context.Context, s step) error {
 	return nil
 }
 
-// finish ends the troubles once the healthy work is done, and judges the service at rest.
+// finish ends the troubles once the healthy work is done, and checks the service at rest.
 func (w *progressWorld) finish(ctx context.Context) error {
 	if w.History.Settings.has(bystanders) {
-		if err := w.judgeBystanders(ctx); err != nil {
+		if err := w.checkBystanders(ctx); err != nil {
 			return err
 		}
 	}
@@ -155,7 +155,7 @@ func (w *progressWorld) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	return cmp.Or(w.judgeLetters(ctx), w.judgeEffects(ctx), w.judgeCalls(ctx), w.judgeExclusion(ctx))
+	return cmp.Or(w.checkLetters(ctx), w.checkEffects(ctx), w.checkCalls(ctx), w.checkExclusion(ctx))
 }
 
 // awaitEvents waits until the relays, if there are any, have published all events.

@@ -11,7 +11,7 @@ import (
 // The guide to accounts states it under "After a recovery".
 const drainWait = 2 * time.Second
 
-// counts is all that the judge knows of a side.
+// counts is all that the checker knows of a side.
 type counts struct {
 	Sent, Effects, Doubled, Dead int
 

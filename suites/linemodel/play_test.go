@@ -64,7 +64,7 @@ func (w *world) playEpisode() {
 }
 
 // awaitHealthyKeys prolongs the episode until at most lag healthy messages are unfinished.
-// It proves that they need no recovery. The judge counts the work that could make them slow.
+// It proves that they need no recovery. The checker counts the work that could make them slow.
 func (w *world) awaitHealthyKeys(lag int) {
 	if w.lines.held == inbox.HeldInMemory || w.history.waitsInWorkers() {
 		return

@@ -11,7 +11,7 @@
 //	provider_test.go  the provider and its episode
 //	journal_test.go   the fate of each message
 //	counts_test.go    the result of one side
-//	judge_test.go     the promises and their tolerances
+//	checker_test.go     the promises and their tolerances
 //
 // The tests are not parallel, because one history can use 60 connections.
 package linemodel_test

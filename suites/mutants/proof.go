@@ -36,9 +36,9 @@ const tries = 8
 // unit is a test that is built with the mutant.
 func unit(pkg, test string) proof { return proof{pkg: pkg, test: test} }
 
-// progress plays the fixed seeds of a judge of progress, which must find that promise broken.
-func progress(judge, promise string) proof {
-	return proof{pkg: "./suites/inboxmodel", test: "TestMixed_Progress/" + judge, shows: "PROMISE BROKEN: " + promise}
+// progress plays the fixed seeds of a checker of progress, which must find that promise broken.
+func progress(checker, promise string) proof {
+	return proof{pkg: "./suites/inboxmodel", test: "TestMixed_Progress/" + checker, shows: "PROMISE BROKEN: " + promise}
 }
 
 // chaos kills consumers that are built with the mutant; afterwards counter must

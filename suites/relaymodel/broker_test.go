@@ -13,7 +13,7 @@ import (
 // failure ends by itself. It is safe for concurrent use.
 type broker struct {
 	settings settings
-	judge    *judge
+	checker  *checker
 
 	// rabbitMQ, if not nil, gets the messages that the script confirms, and decides their results.
 	rabbitMQ *rabbitMQ
@@ -27,7 +27,7 @@ func (b *broker) KeepsOrder() bool { return b.settings.Ordered }
 func (b *broker) AtOnce() int { return b.settings.AtOnce }
 
 func (b *broker) Publish(ctx context.Context, msgs []*handler.Message) (errs []error) {
-	b.judge.checkSent(msgs)
+	b.checker.checkSent(msgs)
 	failed := map[aggregate]error{}
 	for _, msg := range msgs {
 		a := aggregateOf(msg)
@@ -43,7 +43,7 @@ func (b *broker) Publish(ctx context.Context, msgs []*handler.Message) (errs []e
 	if b.rabbitMQ != nil {
 		b.rabbitMQ.publish(ctx, msgs, errs)
 	}
-	b.judge.noteResults(msgs, errs)
+	b.checker.noteResults(msgs, errs)
 	return errs
 }
 

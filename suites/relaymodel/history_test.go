@@ -67,7 +67,7 @@ const (
 	thaw
 	restart
 
-	checkTable // the judge compares the table with the confirmations
+	checkTable // the checker compares the table with the confirmations
 	settle     // the relays finish their backlog, while open writers stay open
 
 	actionCount

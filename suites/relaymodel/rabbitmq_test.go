@@ -18,9 +18,9 @@ import (
 // rabbitMQ is the real publisher, on a socket whose writes can fail. It reads the queue to verify
 // each confirmation. It is safe for concurrent use.
 type rabbitMQ struct {
-	t     *testing.T
-	judge *judge
-	queue *brokertest.Queue
+	t       *testing.T
+	checker *checker
+	queue   *brokertest.Queue
 
 	// faults has the coming values of fault. They are few, because each doubles the publisher's
 	// backoff. Only the test's goroutine uses the list.
@@ -33,8 +33,8 @@ type rabbitMQ struct {
 	stored map[string]bool // stored has the payloads that were read from the queue.
 }
 
-func newRabbitMQ(t *testing.T, j *judge) *rabbitMQ {
-	r := &rabbitMQ{t: t, judge: j, faults: []float64{0, 0.5, 1, 0}, stored: map[string]bool{}}
+func newRabbitMQ(t *testing.T, c *checker) *rabbitMQ {
+	r := &rabbitMQ{t: t, checker: c, faults: []float64{0, 0.5, 1, 0}, stored: map[string]bool{}}
 	r.queue = brokertest.NewQueue(t, brokertest.QueueConfig{Publisher: rabbitmq.PublisherConfig{
 		Dial: r.dial, RequestTimeout: 2 * time.Second, Logger: slog.New(slog.DiscardHandler),
 	}})
@@ -53,7 +53,7 @@ func (r *rabbitMQ) publish(ctx context.Context, msgs []*handler.Message, errs []
 	for i, err := range r.queue.Publish(ctx, passed) {
 		errs[indexes[i]] = err
 		if err == nil {
-			r.judge.checkStored(passed[i], r.has(string(passed[i].Payload)))
+			r.checker.checkStored(passed[i], r.has(string(passed[i].Payload)))
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package relaymodel_test plays random histories against the outbox relay, through its exported
-// API. It predicts no state of the relay. Its judge sees only writers, broker and table.
+// API. It predicts no state of the relay. Its checker sees only writers, broker and table.
 //
 //	random_test.go   the seeds
 //	history_test.go  a history as plain data
@@ -11,7 +11,7 @@
 //	lease_test.go    the two ways to lose a lease
 //	broker_test.go   the publisher and its results
 //	rabbitmq_test.go the real publisher behind it, for some seeds
-//	judge_test.go    the promises
+//	checker_test.go    the promises
 //	mutant_test.go    counts the seeds that find a known bug
 package relaymodel_test
 

@@ -19,7 +19,7 @@ type world struct {
 	t        *testing.T
 	settings settings
 	pool     *pgxpool.Pool
-	judge    *judge
+	checker  *checker
 	broker   *broker
 	relays   []*process
 	writers  map[int]*transaction // writers has the open transactions.
@@ -33,10 +33,10 @@ func newWorld(t *testing.T, url string, s settings) *world {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 
-	w := &world{t: t, settings: s, pool: pool, judge: newJudge(s.Ordered), writers: map[int]*transaction{}, stopMistyped: func() {}}
-	w.broker = &broker{settings: s, judge: w.judge}
+	w := &world{t: t, settings: s, pool: pool, checker: newChecker(s.Ordered), writers: map[int]*transaction{}, stopMistyped: func() {}}
+	w.broker = &broker{settings: s, checker: w.checker}
 	if s.RabbitMQ {
-		w.broker.rabbitMQ = newRabbitMQ(t, w.judge)
+		w.broker.rabbitMQ = newRabbitMQ(t, w.checker)
 	}
 	log := &testkit.Log{}
 	t.Cleanup(func() {
@@ -59,7 +59,7 @@ func (w *world) play(steps []step) {
 	w.awaitLog()
 	for _, s := range steps {
 		w.take(s)
-		require.NoError(w.t, w.judge.verdict())
+		require.NoError(w.t, w.checker.verdict())
 		time.Sleep(s.pause)
 	}
 	var fromLog, leasesLost int64
@@ -70,7 +70,7 @@ func (w *world) play(steps []step) {
 		leasesLost += stats.LeasesLost
 	}
 	require.Empty(w.t, w.checkTable(), "a history must end without a backlog")
-	w.t.Logf("RELAY %s from_log=%d leases_lost=%d", w.judge.summary(), fromLog, leasesLost)
+	w.t.Logf("RELAY %s from_log=%d leases_lost=%d", w.checker.summary(), fromLog, leasesLost)
 }
 
 func (w *world) take(s step) {
@@ -163,7 +163,7 @@ type row struct {
 	Withheld    bool // Withheld is set until the stranger returns the event's lease.
 }
 
-// checkTable shows the unpublished events to the judge, and returns them.
+// checkTable shows the unpublished events to the checker, and returns them.
 func (w *world) checkTable() []row {
 	rows, err := w.pool.Query(w.t.Context(), `
 		SELECT o.id::text, o.quarantined_at IS NOT NULL, l.owner IS NOT DISTINCT FROM $1
@@ -173,7 +173,7 @@ func (w *world) checkTable() []row {
 	require.NoError(w.t, err)
 	unpublished, err := pgx.CollectRows(rows, pgx.RowToStructByPos[row])
 	require.NoError(w.t, err)
-	w.judge.checkTable(unpublished)
-	require.NoError(w.t, w.judge.verdict())
+	w.checker.checkTable(unpublished)
+	require.NoError(w.t, w.checker.verdict())
 	return unpublished
 }

@@ -12,9 +12,9 @@ import (
 
 // transaction is an open transaction of the application.
 type transaction struct {
-	t     *testing.T
-	judge *judge
-	tx    pgx.Tx
+	t       *testing.T
+	checker *checker
+	tx      pgx.Tx
 
 	events     []*event // events has the writes that a commit would keep.
 	savepoints []int    // savepoints has the length of events at each savepoint.
@@ -24,13 +24,13 @@ func (w *world) begin() *transaction {
 	tx, err := w.pool.Begin(w.t.Context())
 	require.NoError(w.t, err)
 	w.t.Cleanup(func() { _ = tx.Rollback(context.Background()) }) // A failed history leaves it open.
-	return &transaction{t: w.t, judge: w.judge, tx: tx}
+	return &transaction{t: w.t, checker: w.checker, tx: tx}
 }
 
 func (x *transaction) write(aggregates []aggregate) {
 	var written []outbox.Event
 	for _, a := range aggregates {
-		e := x.judge.newEvent(a)
+		e := x.checker.newEvent(a)
 		x.events = append(x.events, e)
 		written = append(written, outbox.Event{ID: e.id, AggregateType: a.kind, AggregateID: a.id, Type: "Changed", Payload: []byte(e.name)})
 	}
@@ -39,9 +39,9 @@ func (x *transaction) write(aggregates []aggregate) {
 	require.NoError(x.t, writer.Write(x.t.Context(), x.tx, written...))
 }
 
-// commit tells the judge first, because a relay can publish the events before Commit returns.
+// commit tells the checker first, because a relay can publish the events before Commit returns.
 func (x *transaction) commit() {
-	x.judge.noteCommit(x.events)
+	x.checker.noteCommit(x.events)
 	require.NoError(x.t, x.tx.Commit(x.t.Context()))
 }
 

@@ -13,8 +13,8 @@ const (
 	refusalsWhileClosed = 4
 )
 
-// judge holds the counts of both sides. Each of its tolerances is a method.
-type judge struct {
+// checker holds the counts of both sides. Each of its tolerances is a method.
+type checker struct {
 	history
 	memory, lines counts
 }
@@ -31,20 +31,20 @@ func compare(t *testing.T, h history) (memory, lines counts) {
 			t.Errorf("PROMISE BROKEN: %s: %d, want at most %d", what, got, limit)
 		}
 	}
-	j := judge{history: h, memory: memory, lines: lines}
+	c := checker{history: h, memory: memory, lines: lines}
 	atMost("overtaken without a failure", lines.OvertakenUnfailed, 0)
-	atMost("overtaken messages", lines.Overtaken, j.maxOvertaken())
+	atMost("overtaken messages", lines.Overtaken, c.maxOvertaken())
 	if !h.hidesCause() && !h.inheritsStoredReply() {
 		atMost("messages that lost their place in a line", lines.HeldThenFailed, 0)
 	}
-	atMost("failed attempts", lines.Attempts, j.maxAttempts())
-	atMost("dead letters", lines.Dead, j.maxDead())
-	atMost("repeated requests", lines.Repeated, j.maxRepeated())
-	atMost("repeats without a refusal", lines.Needless, j.maxNeedless())
+	atMost("failed attempts", lines.Attempts, c.maxAttempts())
+	atMost("dead letters", lines.Dead, c.maxDead())
+	atMost("repeated requests", lines.Repeated, c.maxRepeated())
+	atMost("repeats without a refusal", lines.Needless, c.maxNeedless())
 	atMost("stored messages of healthy keys", lines.HealthyStored, 0)
-	atMost("undone batches", lines.Undone, j.maxUndone())
-	atMost("messages stored after the recovery", lines.LateStored, j.maxLateStored())
-	if least := j.minBatched(); lines.Batched < least {
+	atMost("undone batches", lines.Undone, c.maxUndone())
+	atMost("messages stored after the recovery", lines.LateStored, c.maxLateStored())
+	if least := c.minBatched(); lines.Batched < least {
 		t.Errorf("PROMISE BROKEN: messages in batches after the recovery: %d, want at least %d", lines.Batched, least)
 	}
 	return memory, lines
@@ -53,41 +53,41 @@ func compare(t *testing.T, h history) (memory, lines counts) {
 // notClearlyMore is the limit for a count that depends on scheduling. Backoffs are random, so two
 // runs in memory differ too, but by less than a factor of two. A small count can also differ by the
 // messages that run when the episode begins and ends, which is two for each worker.
-func (j judge) notClearlyMore(inMemory int) int { return 2*inMemory + 2*j.Replicas*j.Workers }
+func (c checker) notClearlyMore(inMemory int) int { return 2*inMemory + 2*c.Replicas*c.Workers }
 
 // rejectedRuns allows for an open breaker, which rejects requests at once. Within one open period, one
 // side may run the first message of every troubled key, while the other gets no processor.
 // A rate limit needs no such allowance: in memory, its requests wait in their workers.
-func (j judge) rejectedRuns() int {
+func (c checker) rejectedRuns() int {
 	switch {
-	case j.isRateLimit():
+	case c.isRateLimit():
 		return 0
-	case j.hidesCause():
-		return quickAttempts * j.troubledKeys()
+	case c.hidesCause():
+		return quickAttempts * c.troubledKeys()
 	default:
-		return j.troubledKeys()
+		return c.troubledKeys()
 	}
 }
 
 // runsBeforeTrials allows for spare replicas that empty a line before the breaker of a partition's replica has closed.
 // The next message of each key then runs there once, and is rejected. Trials get half of the workers and no
 // preference (ADR 32), so each round of them may wait behind a message of every key.
-func (j judge) runsBeforeTrials() int {
-	if j.isRateLimit() || j.Replicas == j.Partitions {
+func (c checker) runsBeforeTrials() int {
+	if c.isRateLimit() || c.Replicas == c.Partitions {
 		return 0
 	}
-	atOnce := max(j.Workers/2, 1)
-	return (j.Troubled + atOnce - 1) / atOnce * j.troubledKeys()
+	atOnce := max(c.Workers/2, 1)
+	return (c.Troubled + atOnce - 1) / atOnce * c.troubledKeys()
 }
 
 // chanceRepeats allows for the mails of those runs, and for undone batches. A batch repeats the
 // requests of the messages before its failure, and it may hold a message of every key.
-func (j judge) chanceRepeats() (n int) {
-	if j.SendsMail {
-		n += j.rejectedRuns() + j.runsBeforeTrials()
+func (c checker) chanceRepeats() (n int) {
+	if c.SendsMail {
+		n += c.rejectedRuns() + c.runsBeforeTrials()
 	}
-	if j.MaxBatch > 1 {
-		n += j.Keys * j.requestsPerMessage()
+	if c.MaxBatch > 1 {
+		n += c.Keys * c.requestsPerMessage()
 	}
 	return n
 }
@@ -95,75 +95,75 @@ func (j judge) chanceRepeats() (n int) {
 // maxOvertaken is zero, because a held message has not failed. Where messages also fail in memory,
 // chance decides how many of those are overtaken. So the limit is the failures that maxAttempts allows.
 // The counted attempts may be fewer, because those of an overtaken message can still be refunded.
-func (j judge) maxOvertaken() int {
-	if j.hidesCause() || j.suspectsStoredReply() {
-		return j.maxAttempts() / quickAttempts
+func (c checker) maxOvertaken() int {
+	if c.hidesCause() || c.suspectsStoredReply() {
+		return c.maxAttempts() / quickAttempts
 	}
 	return 0
 }
 
-func (j judge) maxAttempts() int {
+func (c checker) maxAttempts() int {
 	switch {
-	case j.hidesCause():
-		return j.notClearlyMore(j.memory.Attempts) + j.rejectedRuns()
-	case j.suspectsStoredReply(): // by chance, the first messages use their quick attempts before the breaker opens
-		return j.notClearlyMore(j.memory.Attempts) + quickAttempts*failuresWhileClosed*j.Troubled*j.Partitions
-	case j.isRateLimit():
+	case c.hidesCause():
+		return c.notClearlyMore(c.memory.Attempts) + c.rejectedRuns()
+	case c.suspectsStoredReply(): // by chance, the first messages use their quick attempts before the breaker opens
+		return c.notClearlyMore(c.memory.Attempts) + quickAttempts*failuresWhileClosed*c.Troubled*c.Partitions
+	case c.isRateLimit():
 		return 0
-	case j.Status == http.StatusUnauthorized: // each dead letter has used one
-		return j.maxDead()
+	case c.Status == http.StatusUnauthorized: // each dead letter has used one
+		return c.maxDead()
 	default: // the episode can end before a breaker opens, and its failures are then not refunded
-		return j.memory.Attempts + failuresWhileClosed*j.Troubled*j.Replicas
+		return c.memory.Attempts + failuresWhileClosed*c.Troubled*c.Replicas
 	}
 }
 
 // maxDead allows the 401s that open the breakers of the replicas with a partition. The side in
 // memory can have fewer by chance. Its spare replicas make no request, so they must add none here.
-func (j judge) maxDead() int {
-	if j.Status != http.StatusUnauthorized {
-		return j.memory.Dead
+func (c checker) maxDead() int {
+	if c.Status != http.StatusUnauthorized {
+		return c.memory.Dead
 	}
-	return max(j.memory.Dead, refusalsWhileClosed*j.Troubled*j.Partitions)
+	return max(c.memory.Dead, refusalsWhileClosed*c.Troubled*c.Partitions)
 }
 
 // maxRepeated also allows for the spare replicas. Each tests the provider on its own, so it may be
 // refused as often as a replica in memory, and the requests of those messages are repeated.
-func (j judge) maxRepeated() int {
-	trials := j.memory.Refused * (j.Replicas - j.Partitions) / j.Partitions
-	return j.notClearlyMore(j.memory.Repeated) + j.chanceRepeats() + trials*j.requestsPerMessage()
+func (c checker) maxRepeated() int {
+	trials := c.memory.Refused * (c.Replicas - c.Partitions) / c.Partitions
+	return c.notClearlyMore(c.memory.Repeated) + c.chanceRepeats() + trials*c.requestsPerMessage()
 }
 
 // maxNeedless has a limit of its own, because the refusals of a long episode would hide these repeats.
-func (j judge) maxNeedless() int { return j.notClearlyMore(j.memory.Needless) + j.chanceRepeats() }
+func (c checker) maxNeedless() int { return c.notClearlyMore(c.memory.Needless) + c.chanceRepeats() }
 
 // maxUndone protects the healthy keys, whose messages run again after each undone batch, and then
 // in smaller ones. Only a request shows that a key is held, so each troubled key may undo one more.
-func (j judge) maxUndone() int { return j.notClearlyMore(j.memory.Undone) + j.troubledKeys() }
+func (c checker) maxUndone() int { return c.notClearlyMore(c.memory.Undone) + c.troubledKeys() }
 
 // maxLateStored lets messages join a line while it drains, so that other keys go on. If one joins
 // for every two that leave, as on a half-busy consumer, their total is the line's first length.
 // A further quarter of the late messages allows for a backlog, which arrives faster than that.
 // Behind a slow line, all messages may join once they have waited, so that their source goes on.
-func (j judge) maxLateStored() int {
-	limit := j.memory.LateStored + j.lines.Lag + j.lines.Late/4
-	if j.MayDrainSlowly && j.lateMessagesWaited() {
-		limit += j.lines.StoredAfterWait
+func (c checker) maxLateStored() int {
+	limit := c.memory.LateStored + c.lines.Lag + c.lines.Late/4
+	if c.MayDrainSlowly && c.lateMessagesWaited() {
+		limit += c.lines.StoredAfterWait
 	}
 	return limit
 }
 
 // lateMessagesWaited tells a slow line from slow storing, which also goes on after the wait.
 // It allows a tenth of the messages to be stored before their replica sees the line advance.
-func (j judge) lateMessagesWaited() bool {
-	return j.lines.LateStored-j.lines.StoredAfterWait <= j.lines.Late/10
+func (c checker) lateMessagesWaited() bool {
+	return c.lines.LateStored-c.lines.StoredAfterWait <= c.lines.Late/10
 }
 
 // minBatched is a quarter of the count in memory, because each undone batch halves the size, and two
 // more of them are chance. The messages that waited at the recovery may leave their line one by one.
 // Without a late backlog, free workers take most messages alone on both sides.
-func (j judge) minBatched() int {
-	if j.LateBacklog == 0 {
+func (c checker) minBatched() int {
+	if c.LateBacklog == 0 {
 		return 0
 	}
-	return (j.memory.Batched - j.memory.Lag) / 4
+	return (c.memory.Batched - c.memory.Lag) / 4
 }

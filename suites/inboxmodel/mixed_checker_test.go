@@ -41,9 +41,9 @@ type took struct {
 	Edited bool
 }
 
-// judge compares the outside of a service at rest with the documented promises. Every
+// checker compares the outside of a service at rest with the documented promises. Every
 // message is acknowledged then. Each exception below is a sentence of the manual.
-type judge struct {
+type checker struct {
 	*observations
 	settings features
 
@@ -67,11 +67,11 @@ const findBehindLetters = `
 		WHERE parked.key_hash = i.key_hash AND parked.seq < i.seq AND parked.parked_at IS NOT NULL AND d.state = 'open'
 	)`
 
-func (w *world) settleAndJudge(ctx context.Context) error {
+func (w *world) settleAndCheck(ctx context.Context) error {
 	if err := w.settle(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(w.judgeFalseLoss(ctx), w.judgeTimers(ctx), w.judgeExclusion(ctx)); err != nil {
+	if err := cmp.Or(w.checkFalseLoss(ctx), w.checkTimers(ctx), w.checkExclusion(ctx)); err != nil {
 		return err
 	}
 	// A process with BestEffort may still take a message past a letter. So the inbox is read
@@ -86,8 +86,8 @@ func (w *world) settleAndJudge(ctx context.Context) error {
 		return err
 	}
 	w.seen.noteLetters(letters)
-	j := &judge{observations: w.seen, settings: w.History.Settings, effects: map[string][]took{}, works: w.provider.worksByName(), behind: behind}
-	j.open = slices.DeleteFunc(letters, func(l *dlq.Letter) bool { return l.State != dlq.Open })
+	c := &checker{observations: w.seen, settings: w.History.Settings, effects: map[string][]took{}, works: w.provider.worksByName(), behind: behind}
+	c.open = slices.DeleteFunc(letters, func(l *dlq.Letter) bool { return l.State != dlq.Open })
 
 	rows, _ = w.pool.Query(ctx, `SELECT name, moment, day, edited FROM took ORDER BY moment`)
 	effects, err := pgx.CollectRows(rows, pgx.RowToStructByPos[took])
@@ -95,44 +95,44 @@ func (w *world) settleAndJudge(ctx context.Context) error {
 		return err
 	}
 	for _, e := range effects {
-		j.effects[e.Name] = append(j.effects[e.Name], e)
+		c.effects[e.Name] = append(c.effects[e.Name], e)
 	}
 	rows, _ = w.pool.Query(ctx, `SELECT coalesce(convert_from(header_values[array_position(header_names, $1)], 'UTF8'), '') FROM outbox`, nameHeader)
-	j.routed, err = pgx.CollectRows(rows, pgx.RowTo[string])
+	c.routed, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return err
 	}
-	if v := j.verdict(); v.Broken != "" {
+	if v := c.verdict(); v.Broken != "" {
 		return &broken{v}
 	}
 	return nil
 }
 
-func (j *judge) verdict() verdict {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.altered != "" {
-		return verdict{altered, j.altered}
+func (c *checker) verdict() verdict {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.altered != "" {
+		return verdict{altered, c.altered}
 	}
-	if name := j.startedInPause.Load(); name != nil {
+	if name := c.startedInPause.Load(); name != nil {
 		return verdict{ignoresPause, "the handler of " + *name + " has started"}
 	}
-	for i, m := range j.fates {
-		switch most := j.mostEffects(m); {
-		case !j.isAccountedFor(m):
-			return verdict{lost, j.story(m)}
-		case len(j.effects[m.Name]) > most, j.works[m.Name] > most+j.sharedCalls(m):
-			return verdict{doubled, j.story(m)}
-		case j.ranNeedlessly(m):
-			return verdict{needlessCall, j.story(m)}
-		case j.missedItsEdit(m):
-			return verdict{altered, "its edit was ignored: " + j.story(m)}
-		case j.hasOpenLetter(m) && j.allLives(period{to: never}, routesLetters) && !slices.Contains(j.routed, m.Name):
-			return verdict{notRouted, j.story(m)}
+	for i, m := range c.fates {
+		switch most := c.mostEffects(m); {
+		case !c.isAccountedFor(m):
+			return verdict{lost, c.story(m)}
+		case len(c.effects[m.Name]) > most, c.works[m.Name] > most+c.sharedCalls(m):
+			return verdict{doubled, c.story(m)}
+		case c.ranNeedlessly(m):
+			return verdict{needlessCall, c.story(m)}
+		case c.missedItsEdit(m):
+			return verdict{altered, "its edit was ignored: " + c.story(m)}
+		case c.hasOpenLetter(m) && c.allLives(period{to: never}, routesLetters) && !slices.Contains(c.routed, m.Name):
+			return verdict{notRouted, c.story(m)}
 		}
-		for _, later := range j.fates[i+1:] {
-			if broken := j.compare(m, later); broken != "" {
-				return verdict{broken, j.story(m) + "\n" + j.story(later)}
+		for _, later := range c.fates[i+1:] {
+			if broken := c.compare(m, later); broken != "" {
+				return verdict{broken, c.story(m) + "\n" + c.story(later)}
 			}
 		}
 	}
@@ -142,12 +142,12 @@ func (j *judge) verdict() verdict {
 // ranNeedlessly reports whether a skipped, invalid or superseded message has reached its
 // prepare function or its handler. A newer version holds the guard's lock from before its
 // effect until its commit. So every pass that begins after that effect must see it.
-func (j *judge) ranNeedlessly(m *fate) bool {
+func (c *checker) ranNeedlessly(m *fate) bool {
 	if m.Unwanted != "" {
-		return m.preparedAt != 0 || j.works[m.Name] > 0 || len(j.effects[m.Name]) > 0
+		return m.preparedAt != 0 || c.works[m.Name] > 0 || len(c.effects[m.Name]) > 0
 	}
-	return j.isGuarded(m) && m.preparedAt != 0 && slices.ContainsFunc(j.fates, func(other *fate) bool {
-		effects := j.effects[other.Name]
+	return c.isGuarded(m) && m.preparedAt != 0 && slices.ContainsFunc(c.fates, func(other *fate) bool {
+		effects := c.effects[other.Name]
 		isNewer := other.Key == m.Key && other.Version > m.Version
 		return isNewer && len(effects) > 0 && effects[0].Moment <= m.preparedAt
 	})
@@ -155,67 +155,67 @@ func (j *judge) ranNeedlessly(m *fate) bool {
 
 // missedItsEdit reports whether an edited message took effect with its original payload. Only a
 // copy may bring that payload again.
-func (j *judge) missedItsEdit(m *fate) bool {
-	return m.edited && len(m.handovers) == 1 && slices.ContainsFunc(j.effects[m.Name], func(e took) bool { return !e.Edited })
+func (c *checker) missedItsEdit(m *fate) bool {
+	return m.edited && len(m.handovers) == 1 && slices.ContainsFunc(c.effects[m.Name], func(e took) bool { return !e.Edited })
 }
 
 func routesLetters(l *life) bool { return l.settings.has(letterRoute) }
 
 // isAccountedFor reports whether a message has taken effect, is in front of a person, or was
 // rightly left out.
-func (j *judge) isAccountedFor(m *fate) bool {
-	return len(j.effects[m.Name]) > 0 || j.hasOpenLetter(m) || m.discarded || m.Unwanted == skipped ||
-		slices.Contains(j.behind, m.Name) || j.isSuperseded(m) || j.looksLikeRedelivery(m) || j.ranUnderAlias(m)
+func (c *checker) isAccountedFor(m *fate) bool {
+	return len(c.effects[m.Name]) > 0 || c.hasOpenLetter(m) || m.discarded || m.Unwanted == skipped ||
+		slices.Contains(c.behind, m.Name) || c.isSuperseded(m) || c.looksLikeRedelivery(m) || c.ranUnderAlias(m)
 }
 
-func (j *judge) hasOpenLetter(m *fate) bool {
-	return slices.ContainsFunc(j.open, func(l *dlq.Letter) bool { return nameOf(l.Message) == m.Name })
+func (c *checker) hasOpenLetter(m *fate) bool {
+	return slices.ContainsFunc(c.open, func(l *dlq.Letter) bool { return nameOf(l.Message) == m.Name })
 }
 
-func (j *judge) isSuperseded(m *fate) bool {
-	return j.isGuarded(m) && slices.ContainsFunc(j.fates, func(other *fate) bool {
-		return other.Key == m.Key && other.Version > m.Version && len(j.effects[other.Name]) > 0
+func (c *checker) isSuperseded(m *fate) bool {
+	return c.isGuarded(m) && slices.ContainsFunc(c.fates, func(other *fate) bool {
+		return other.Key == m.Key && other.Version > m.Version && len(c.effects[other.Name]) > 0
 	})
 }
 
-func (j *judge) isGuarded(m *fate) bool {
-	return j.settings.has(versionGuard) && m.Key != "" && m.Version != 0
+func (c *checker) isGuarded(m *fate) bool {
+	return c.settings.has(versionGuard) && m.Key != "" && m.Version != 0
 }
 
 // looksLikeRedelivery reports whether a message without an id may count as a copy of another's
 // letter. The broker must have marked it as redelivered.
-func (j *judge) looksLikeRedelivery(m *fate) bool {
+func (c *checker) looksLikeRedelivery(m *fate) bool {
 	marked := slices.ContainsFunc(m.handovers, func(h handover) bool { return h.redelivered })
-	lacksID := m.anonymous() && !j.allLives(period{to: never}, findsIDs)
-	return lacksID && marked && slices.ContainsFunc(j.fates, func(other *fate) bool {
+	lacksID := m.anonymous() && !c.allLives(period{to: never}, findsIDs)
+	return lacksID && marked && slices.ContainsFunc(c.fates, func(other *fate) bool {
 		return other != m && other.anonymous() && other.Key == m.Key && other.sameContent(m.sent) && len(other.reasons) > 0
 	})
 }
 
 // ranUnderAlias reports whether the replay of a mismatch is a duplicate, because another message
 // has brought the same content and has named its id.
-func (j *judge) ranUnderAlias(m *fate) bool {
-	return slices.Contains(m.reasons, dlq.Mismatch) && slices.ContainsFunc(j.fates, func(other *fate) bool {
+func (c *checker) ranUnderAlias(m *fate) bool {
+	return slices.Contains(m.reasons, dlq.Mismatch) && slices.ContainsFunc(c.fates, func(other *fate) bool {
 		return other.AliasID == m.ID && other.sameContent(m.sent)
 	})
 }
 
 // mostEffects is 1, plus the copies that the engine is not asked to recognise.
-func (j *judge) mostEffects(m *fate) int {
+func (c *checker) mostEffects(m *fate) int {
 	settledDays := slices.Clone(m.discardDays)
-	for _, e := range j.effects[m.Name] {
+	for _, e := range c.effects[m.Name] {
 		settledDays = append(settledDays, e.Day)
 	}
 	// The original is the handover that commits first, which can be any one before the first
 	// acknowledgement. If all of those may run unrecognised, the original is counted among them.
 	unrecognised, original := 0, 0
-	if j.wasImported(m) {
+	if c.wasImported(m) {
 		original = 1
 	}
 	for _, h := range m.handovers {
 		afterRetention := len(settledDays) > 0 && h.day-slices.Min(settledDays) >= retentionDays
 		switch {
-		case j.lacksStableID(m) || h.to.settings.has(shadow) || afterRetention:
+		case c.lacksStableID(m) || h.to.settings.has(shadow) || afterRetention:
 			unrecognised++
 		case h.at <= m.handovers[0].until:
 			original = 1
@@ -225,25 +225,25 @@ func (j *judge) mostEffects(m *fate) int {
 }
 
 // lacksStableID reports whether the copies of a message can take effect under different ids.
-func (j *judge) lacksStableID(m *fate) bool {
+func (c *checker) lacksStableID(m *fate) bool {
 	always := period{to: never}
 	switch {
-	case m.ID != "" || j.allLives(always, findsIDs):
+	case m.ID != "" || c.allLives(always, findsIDs):
 		return false
-	case !slices.ContainsFunc(j.lives, findsIDs):
+	case !slices.ContainsFunc(c.lives, findsIDs):
 		return !m.HasPosition
 	}
 	// Config.ID came or went. That is safe only for a letter whose replay finds the new id.
 	ranInShadow := slices.ContainsFunc(m.handovers, func(h handover) bool { return h.to.settings.has(shadow) })
-	ranWithoutID := slices.ContainsFunc(j.effects[m.Name], func(e took) bool { return !j.allLives(period{e.Moment, e.Moment}, findsIDs) })
-	supersededWithoutID := m.calledWithoutID && j.isSuperseded(m) // it has no effect that would show the run
+	ranWithoutID := slices.ContainsFunc(c.effects[m.Name], func(e took) bool { return !c.allLives(period{e.Moment, e.Moment}, findsIDs) })
+	supersededWithoutID := m.calledWithoutID && c.isSuperseded(m) // it has no effect that would show the run
 	return m.HasPosition || ranInShadow || ranWithoutID || supersededWithoutID
 }
 
 // sharedCalls is 1 for a mismatch that may have made the call of an overlapping message with its id.
-func (j *judge) sharedCalls(m *fate) int {
+func (c *checker) sharedCalls(m *fate) int {
 	shares := func(other *fate) bool { return other != m && other.ID == m.ID && m.overlaps(other) }
-	if slices.Contains(m.reasons, dlq.Mismatch) && slices.ContainsFunc(j.fates, shares) {
+	if slices.Contains(m.reasons, dlq.Mismatch) && slices.ContainsFunc(c.fates, shares) {
 		return 1
 	}
 	return 0
@@ -251,23 +251,23 @@ func (j *judge) sharedCalls(m *fate) int {
 
 func findsIDs(l *life) bool { return l.settings.has(naturalIDs) }
 
-func (j *judge) wasImported(m *fate) bool {
-	return len(j.effects[m.Name]) > 0 && j.effects[m.Name][0].Moment == importedMoment
+func (c *checker) wasImported(m *fate) bool {
+	return len(c.effects[m.Name]) > 0 && c.effects[m.Name][0].Moment == importedMoment
 }
 
 // compare returns the promise that the effects of two messages break, if any. The producer
 // sent first before second.
-func (j *judge) compare(first, second *fate) (broken string) {
-	ofFirst, ofSecond := j.effects[first.Name], j.effects[second.Name]
+func (c *checker) compare(first, second *fate) (broken string) {
+	ofFirst, ofSecond := c.effects[first.Name], c.effects[second.Name]
 	switch {
-	case len(ofFirst) == 0, len(ofSecond) == 0, j.wasImported(second):
+	case len(ofFirst) == 0, len(ofSecond) == 0, c.wasImported(second):
 		return ""
-	case j.overtookSerially(first, second):
+	case c.overtookSerially(first, second):
 		return reordered
 	case first.Key == "", first.Key != second.Key:
 		return ""
 	}
-	if j.isGuarded(first) && j.isGuarded(second) && first.Version != second.Version {
+	if c.isGuarded(first) && c.isGuarded(second) && first.Version != second.Version {
 		older, newer := ofFirst, ofSecond
 		if first.Version > second.Version {
 			older, newer = newer, older
@@ -276,30 +276,30 @@ func (j *judge) compare(first, second *fate) (broken string) {
 			return staleWins
 		}
 	}
-	if ofSecond[0].Moment < ofFirst[0].Moment && j.mustPrecede(first, second) {
+	if ofSecond[0].Moment < ofFirst[0].Moment && c.mustPrecede(first, second) {
 		return reordered
 	}
 	return ""
 }
 
 // mustPrecede reports whether the manual promises that first takes effect before second.
-func (j *judge) mustPrecede(first, second *fate) bool {
-	waited := period{from: first.handovers[0].at, to: j.effects[first.Name][0].Moment}
-	lostItsPlace := len(first.discardDays) > 0 || slices.Contains(first.reasons, dlq.Mismatch) || j.looksLikeRedelivery(first)
+func (c *checker) mustPrecede(first, second *fate) bool {
+	waited := period{from: first.handovers[0].at, to: c.effects[first.Name][0].Moment}
+	lostItsPlace := len(first.discardDays) > 0 || slices.Contains(first.reasons, dlq.Mismatch) || c.looksLikeRedelivery(first)
 	switch {
 	case lostItsPlace, first.displaced:
 		return false
-	case j.allLives(waited, (*life).keepsOrder):
+	case c.allLives(waited, (*life).keepsOrder):
 		return true
-	case j.allLives(waited, func(l *life) bool { return !l.keepsOrder() }):
-		return j.mustPrecedeBestEffort(first, second, waited)
+	case c.allLives(waited, func(l *life) bool { return !l.keepsOrder() }):
+		return c.mustPrecedeBestEffort(first, second, waited)
 	}
 	return false // the ordering changed meanwhile
 }
 
 // mustPrecedeBestEffort is mustPrecede for BestEffort, which keeps the order of healthy messages
 // as long as they take one way through one process.
-func (j *judge) mustPrecedeBestEffort(first, second *fate, waited period) bool {
+func (c *checker) mustPrecedeBestEffort(first, second *fate, waited period) bool {
 	if len(first.reasons) > 0 || second.replayedHere || first.failures >= mixedQuick {
 		return false
 	}
@@ -310,17 +310,17 @@ func (j *judge) mustPrecedeBestEffort(first, second *fate, waited period) bool {
 	if mayBeInLine && !all(second, func(h handover) bool { return h.way == "" || h.stores() }) {
 		return false // Process waits for no line
 	}
-	followsNearLimit := slices.ContainsFunc(j.fates, func(other *fate) bool {
+	followsNearLimit := slices.ContainsFunc(c.fates, func(other *fate) bool {
 		return other.Key == first.Key && !all(other, func(h handover) bool { return !h.nearLimit })
 	})
 	if !followsNearLimit && all(first, func(h handover) bool { return !h.stores() }) {
 		return true // the broker holds the second back until the first is acknowledged
 	}
 	// After a fault, some stored messages wait for their leases while others go on.
-	if j.settings.has(twoProcesses) || slices.ContainsFunc(j.disturbances, waited.overlaps) {
+	if c.settings.has(twoProcesses) || slices.ContainsFunc(c.disturbances, waited.overlaps) {
 		return false
 	}
-	if j.mayBeSerialReplay(second) {
+	if c.mayBeSerialReplay(second) {
 		return false
 	}
 	inOneRun := func(h handover) bool { return h.way == "" && h.to == first.handovers[0].to && h.to.to >= waited.to }
@@ -328,14 +328,14 @@ func (j *judge) mustPrecedeBestEffort(first, second *fate, waited period) bool {
 }
 
 // allLives reports whether is holds for every process that ran during p.
-func (j *judge) allLives(p period, is func(*life) bool) bool {
-	return !slices.ContainsFunc(j.lives, func(l *life) bool { return l.overlaps(p) && !is(l) })
+func (c *checker) allLives(p period, is func(*life) bool) bool {
+	return !slices.ContainsFunc(c.lives, func(l *life) bool { return l.overlaps(p) && !is(l) })
 }
 
 // story describes a message for a verdict.
-func (j *judge) story(m *fate) string {
+func (c *checker) story(m *fate) string {
 	story := fmt.Sprintf("%s\n  effects: %+v, works of the provider: %d, failed runs: %d, letters: %q, discarded on days: %v",
-		m.sent, j.effects[m.Name], j.works[m.Name], m.failures, m.reasons, m.discardDays)
+		m.sent, c.effects[m.Name], c.works[m.Name], m.failures, m.reasons, m.discardDays)
 	for _, h := range m.handovers[:min(len(m.handovers), 8)] {
 		story += fmt.Sprintf("\n  moment %d, day %d: given to %s of a process with %q, redelivered: %t",
 			h.at, h.day, cmp.Or(h.way, "Run"), h.to.settings, h.redelivered)
