@@ -20,83 +20,83 @@ import (
 const window = 3 * time.Second
 
 // startAway starts a system, stops its standby, and waits until a commit waits for that.
-func startAway(t *testing.T, s setup, database failing) *rig {
+func startAway(t *testing.T, s setup, database failing) *harness {
 	t.Helper()
 	s.failing, s.shortTimeouts = database, true
-	r := start(t, s)
-	r.pair.Standby.Stop()
-	r.pair.Primary.AwaitWaiting(t, 1)
-	return r
+	h := start(t, s)
+	h.pair.Standby.Stop()
+	h.pair.Primary.AwaitWaiting(t, 1)
+	return h
 }
 
 // promoteAbsentStandby ends the situation. The failover must have removed visible rows.
-func (r *rig) promoteAbsentStandby() {
-	r.t.Helper()
-	removed, promoted := r.failover()
-	r.note("removed", removed)
-	r.awaitResume(promoted)
-	r.finish()
-	require.Positive(r.t, removed, "the situation did not happen: no commit was visible without the standby")
+func (h *harness) promoteAbsentStandby() {
+	h.t.Helper()
+	removed, promoted := h.failover()
+	h.note("removed", removed)
+	h.awaitResume(promoted)
+	h.finish()
+	require.Positive(h.t, removed, "the situation did not happen: no commit was visible without the standby")
 }
 
 // interrupt ends the waiting commits again and again, for the window and at least ten times.
 // So it also meets the commits by which Semel proves earlier ones.
-func (r *rig) interrupt(end func(testing.TB) int) {
-	r.t.Helper()
+func (h *harness) interrupt(end func(testing.TB) int) {
+	h.t.Helper()
 	interrupted, began := 0, time.Now()
-	r.await("commits to interrupt", func() bool {
-		interrupted += end(r.t)
+	h.await("commits to interrupt", func() bool {
+		interrupted += end(h.t)
 		return interrupted >= 10 && time.Since(began) > window
 	})
-	r.note("interrupted", interrupted)
+	h.note("interrupted", interrupted)
 	time.Sleep(window)
 }
 
-func (r *rig) awaitOutage() {
-	r.t.Helper()
-	r.await("an outage of the consumer", func() bool {
-		return r.total(func(s inbox.Stats) int64 { return s.Outages }) > 0
+func (h *harness) awaitOutage() {
+	h.t.Helper()
+	h.await("an outage of the consumer", func() bool {
+		return h.total(func(s inbox.Stats) int64 { return s.Outages }) > 0
 	})
 }
 
 func TestStandbyAway_CommitTimesOut(t *testing.T) {
-	r := startAway(t, setup{}, consumersDatabase)
+	h := startAway(t, setup{}, consumersDatabase)
 
-	r.awaitOutage()
+	h.awaitOutage()
 	time.Sleep(window)
 
-	r.promoteAbsentStandby()
+	h.promoteAbsentStandby()
 }
 
 func TestStandbyAway_BackendsTerminated(t *testing.T) {
-	r := startAway(t, setup{}, consumersDatabase)
+	h := startAway(t, setup{}, consumersDatabase)
 
-	r.interrupt(r.pair.Primary.TerminateWaiting)
+	h.interrupt(h.pair.Primary.TerminateWaiting)
 
-	r.promoteAbsentStandby()
+	h.promoteAbsentStandby()
 }
 
 // The recovery of the primary makes the commits visible that were waiting.
 func TestStandbyAway_PrimaryRestarted(t *testing.T) {
-	r := startAway(t, setup{}, consumersDatabase)
+	h := startAway(t, setup{}, consumersDatabase)
 
-	require.NoError(t, r.pair.Primary.Kill())
-	require.NoError(t, r.pair.Primary.Start(t.Context()))
-	r.pair.Primary.AwaitWaiting(t, 1)
+	require.NoError(t, h.pair.Primary.Kill())
+	require.NoError(t, h.pair.Primary.Start(t.Context()))
+	h.pair.Primary.AwaitWaiting(t, 1)
 	time.Sleep(window)
 
-	r.promoteAbsentStandby()
+	h.promoteAbsentStandby()
 }
 
 // An operator cancels the waiting commits, which then succeed with only a warning.
 // The consumer must not acknowledge their messages.
 func TestStandbyAway_CommitsCancelled(t *testing.T) {
 	eachVariant(t, consumerVariants, func(t *testing.T, s setup) {
-		r := startAway(t, s, consumersDatabase)
+		h := startAway(t, s, consumersDatabase)
 
-		r.interrupt(r.pair.Primary.CancelWaiting)
+		h.interrupt(h.pair.Primary.CancelWaiting)
 
-		r.promoteAbsentStandby()
+		h.promoteAbsentStandby()
 	})
 }
 
@@ -104,15 +104,15 @@ func TestStandbyAway_CommitsCancelled(t *testing.T) {
 // their records, but must not acknowledge them as duplicates.
 func TestStandbyAway_ConsumerRestarted(t *testing.T) {
 	eachVariant(t, consumerVariants, func(t *testing.T, s setup) {
-		r := startAway(t, s, consumersDatabase)
-		r.awaitOutage()
+		h := startAway(t, s, consumersDatabase)
+		h.awaitOutage()
 
-		r.stopConsumers()
-		r.startConsumers()
-		r.pair.Primary.AwaitWaiting(t, 1)
+		h.stopConsumers()
+		h.startConsumers()
+		h.pair.Primary.AwaitWaiting(t, 1)
 		time.Sleep(2 * window) // the consumers also join their group
 
-		r.promoteAbsentStandby()
+		h.promoteAbsentStandby()
 	})
 }
 
@@ -129,32 +129,32 @@ func resendWebhooks(t *testing.T, s setup) {
 	t.Helper()
 	hook := startEndpoint(t)
 	s.transport, s.processes = hook, 2
-	r := startAway(t, s, consumersDatabase)
+	h := startAway(t, s, consumersDatabase)
 	time.Sleep(window) // the commits time out
 
 	// The relay's breaker lets few webhooks through, and those may have no record. So the situation resends one too.
 	var recorded request
-	r.await("a refused webhook whose record is visible", func() (found bool) {
-		records := pgserver.Query[[]dedup.ID](t, r.pair.Primary, `SELECT array_agg(message_id) FROM semel.processed_messages`)
+	h.await("a refused webhook whose record is visible", func() (found bool) {
+		records := pgserver.Query[[]dedup.ID](t, h.pair.Primary, `SELECT array_agg(message_id) FROM semel.processed_messages`)
 		recorded, found = hook.refusedAmong(records)
 		return found
 	})
 	answer := hook.receive(t.Context(), recorded)
 	require.Equal(t, http.StatusServiceUnavailable, answer.Code, "PROMISE BROKEN: no standby has the record")
 
-	r.promoteAbsentStandby()
+	h.promoteAbsentStandby()
 }
 
 // The application's requests time out in COMMIT, which makes their events visible.
 // The relay must not publish them.
 func TestStandbyAway_WritersTimeOut(t *testing.T) {
 	eachVariant(t, relayVariants, func(t *testing.T, s setup) {
-		r := startAway(t, s, producersDatabase)
+		h := startAway(t, s, producersDatabase)
 
-		r.awaitTimeouts(2 * writers)
+		h.awaitTimeouts(2 * writers)
 		time.Sleep(window)
 
-		r.promoteAbsentStandby()
+		h.promoteAbsentStandby()
 	})
 }
 
@@ -162,17 +162,17 @@ func TestStandbyAway_WritersTimeOut(t *testing.T) {
 // The relay must not take its own cancelled commit as a proof.
 func TestStandbyAway_WritersCancelled(t *testing.T) {
 	eachVariant(t, []variant{plain, relayOnLog}, func(t *testing.T, s setup) {
-		r := startAway(t, s, producersDatabase)
+		h := startAway(t, s, producersDatabase)
 
-		r.interrupt(r.pair.Primary.CancelWaiting)
+		h.interrupt(h.pair.Primary.CancelWaiting)
 
-		r.promoteAbsentStandby()
+		h.promoteAbsentStandby()
 	})
 }
 
 // awaitTimeouts waits until n further requests of the writers have failed.
-func (r *rig) awaitTimeouts(n int64) {
-	r.t.Helper()
-	want := r.load.failed.Load() + n
-	r.await("requests that time out", func() bool { return r.load.failed.Load() >= want })
+func (h *harness) awaitTimeouts(n int64) {
+	h.t.Helper()
+	want := h.load.failed.Load() + n
+	h.await("requests that time out", func() bool { return h.load.failed.Load() >= want })
 }

@@ -35,66 +35,66 @@ func twoDatabases(t *testing.T) setup {
 }
 
 // awaitOtherDatabase waits for further effects in the database that has not failed.
-func (r *rig) awaitOtherDatabase() {
-	r.t.Helper()
+func (h *harness) awaitOtherDatabase() {
+	h.t.Helper()
 	effects := func() int {
-		return pgserver.Query[int](r.t, r.otherDB.primary(), `SELECT count(*) FROM public.effects`)
+		return pgserver.Query[int](h.t, h.otherDB.primary(), `SELECT count(*) FROM public.effects`)
 	}
 	want := effects() + gap
-	r.await("effects in the other database", func() bool { return effects() >= want })
+	h.await("effects in the other database", func() bool { return effects() >= want })
 }
 
 // One database is killed. The other continues, and the first catches up after its restart.
 func TestDatabases_Kill(t *testing.T) {
-	r := start(t, twoDatabases(t))
+	h := start(t, twoDatabases(t))
 
-	require.NoError(t, r.pair.Primary.Kill())
-	r.awaitOtherDatabase()
-	require.NoError(t, r.pair.Primary.Start(t.Context()))
+	require.NoError(t, h.pair.Primary.Kill())
+	h.awaitOtherDatabase()
+	require.NoError(t, h.pair.Primary.Start(t.Context()))
 
-	r.awaitResume(time.Now())
-	r.finish()
+	h.awaitResume(time.Now())
+	h.finish()
 }
 
 // One database is restored. Only its consumer pauses, and semel recover brings back only its messages.
 func TestDatabases_Restore(t *testing.T) {
 	s := twoDatabases(t)
 	semel := buildSemel(t)
-	r := startAndLose(t, s, snapshot, keptRunning)
-	r.await("the pause", func() bool { return slices.Contains(r.consumers[0].inbox.Stats().PausedBy, "lost_commits") })
-	r.awaitOtherDatabase()
-	r.requireOpenLoss(semel)
+	h := startAndLose(t, s, snapshot, keptRunning)
+	h.await("the pause", func() bool { return slices.Contains(h.consumers[0].inbox.Stats().PausedBy, "lost_commits") })
+	h.awaitOtherDatabase()
+	h.requireOpenLoss(semel)
 
-	out, err := r.operate(semel, "recover", "-yes")
+	out, err := h.operate(semel, "recover", "-yes")
 
 	require.NoError(t, err, out)
-	r.finishRecovery()
+	h.finishRecovery()
 }
 
 // A database without buckets is split as the guide says, while the writers continue.
 func TestDatabases_Split(t *testing.T) {
 	situation(t)
 	semel, topic := buildSemel(t), sharedKafka(t)
-	r := start(t, setup{transport: topic, failing: consumersDatabase, asynchronous: true})
-	r.awaitChanges(gap)
-	r.stopConsumers()
-	r.awaitChanges(gap)
-	clone := &database{single: r.pair.Primary.Snapshot(t)}
+	h := start(t, setup{transport: topic, failing: consumersDatabase, asynchronous: true})
+	h.awaitChanges(gap)
+	h.stopConsumers()
+	h.awaitChanges(gap)
+	clone := &database{single: h.pair.Primary.Snapshot(t)}
 	require.NoError(t, clone.single.Start(t.Context()))
 	clone.urls = map[string]string{applicationRole: clone.directURL(applicationRole)}
-	backlog := len(r.tables().Lost())
+	backlog := len(h.tables().Lost())
 	require.Greater(t, backlog, gap/2, "the situation did not happen: no message waits")
-	r.note("backlog", backlog)
+	h.note("backlog", backlog)
 
-	out, err := r.operate(semel, "consumer", "split", consumerName, "-keep", "0-9/20", "-clone", clone.directURL(operatorRole), "-yes")
+	out, err := h.operate(semel, "consumer", "split", consumerName, "-keep", "0-9/20", "-clone", clone.directURL(operatorRole), "-yes")
 
 	require.NoError(t, err, out)
-	r.consumerDB.primary().Exec(t, `DELETE FROM public.effects WHERE change % 20 >= 10`)
+	h.consumerDB.primary().Exec(t, `DELETE FROM public.effects WHERE change % 20 >= 10`)
 	clone.primary().Exec(t, `DELETE FROM public.effects WHERE change % 20 < 10`)
 	lower, upper := topic.halves()
-	r.otherDB = clone
-	kept, moved := r.startConsumerOn(r.consumerDB, lower), r.startConsumerOn(clone, upper)
-	r.awaitResume(time.Now())
-	r.finish()
+	h.otherDB = clone
+	kept, moved := h.startConsumerOn(h.consumerDB, lower), h.startConsumerOn(clone, upper)
+	h.awaitResume(time.Now())
+	h.finish()
 	require.Zero(t, kept.inbox.Stats().Duplicates+moved.inbox.Stats().Duplicates, "a half did not continue at the copied offsets")
 }

@@ -17,42 +17,42 @@ import (
 const fullFor = 6 * time.Second
 
 // onDisk runs a situation. Before the start, place puts a part of the consumer's server on the disk.
-func onDisk(t *testing.T, place func(*pgserver.Disk, *pgserver.Server)) (*rig, *pgserver.Disk) {
+func onDisk(t *testing.T, place func(*pgserver.Disk, *pgserver.Server)) (*harness, *pgserver.Disk) {
 	t.Helper()
 	situation(t)
 	disk := pgserver.MountDisk(t)
-	r := start(t, setup{failing: consumersDatabase, asynchronous: true, beforeStart: func(d *database) {
+	h := start(t, setup{failing: consumersDatabase, asynchronous: true, beforeStart: func(d *database) {
 		d.pair.Standby.Stop() // the situation needs none
 		place(disk, d.primary())
 	}})
-	return r, disk
+	return h, disk
 }
 
-func (r *rig) awaitFullDisk() {
-	r.t.Helper()
-	r.await("the disk to refuse a write", func() bool { return strings.Contains(r.pair.Primary.Log(), "No space left on device") })
+func (h *harness) awaitFullDisk() {
+	h.t.Helper()
+	h.await("the disk to refuse a write", func() bool { return strings.Contains(h.pair.Primary.Log(), "No space left on device") })
 	time.Sleep(fullFor)
 }
 
-func (r *rig) finishWithoutAttempts(freed time.Time) {
-	r.t.Helper()
-	r.awaitResume(freed)
-	r.finish()
-	require.Zero(r.t, r.attemptsUsed(), "PROMISE BROKEN: the full disk used attempts")
+func (h *harness) finishWithoutAttempts(freed time.Time) {
+	h.t.Helper()
+	h.awaitResume(freed)
+	h.finish()
+	require.Zero(h.t, h.attemptsUsed(), "PROMISE BROKEN: the full disk used attempts")
 }
 
 func fillTables(t *testing.T, move string) {
 	t.Helper()
-	r, disk := onDisk(t, func(disk *pgserver.Disk, server *pgserver.Server) {
+	h, disk := onDisk(t, func(disk *pgserver.Disk, server *pgserver.Server) {
 		disk.CreateTablespace(t, server)
 		server.Exec(t, move)
 	})
 
 	disk.Fill(t)
-	r.awaitFullDisk()
+	h.awaitFullDisk()
 	disk.Free(t)
 
-	r.finishWithoutAttempts(time.Now())
+	h.finishWithoutAttempts(time.Now())
 }
 
 func TestDiskFull_SemelsTables(t *testing.T) {
@@ -74,22 +74,22 @@ func TestDiskFull_HandlersTable(t *testing.T) {
 
 // The server stops when it cannot write its log. An operator frees the disk and starts it.
 func TestDiskFull_Log(t *testing.T) {
-	r, disk := onDisk(t, func(disk *pgserver.Disk, server *pgserver.Server) {
+	h, disk := onDisk(t, func(disk *pgserver.Disk, server *pgserver.Server) {
 		server.Stop()
 		disk.TakeLog(t, server)
 		require.NoError(t, server.Start(t.Context()))
 	})
-	server := r.pair.Primary
+	server := h.pair.Primary
 
 	disk.Fill(t)
 	superuser := connect(t, server.URL())
 	_, _ = superuser.Exec(t.Context(), `SELECT pg_switch_wal()`) // needs a new file, so it may already end the server
 	superuser.Close()
-	r.awaitFullDisk()
+	h.awaitFullDisk()
 	require.Contains(t, server.Log(), "PANIC", "the situation did not happen")
 	server.Crash()
 	disk.Free(t)
 	require.NoError(t, server.Start(t.Context()))
 
-	r.finishWithoutAttempts(time.Now())
+	h.finishWithoutAttempts(time.Now())
 }

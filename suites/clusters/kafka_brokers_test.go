@@ -21,9 +21,9 @@ import (
 // brokerOutage is how long a cluster accepts no messages. It outlasts the timeouts of publishers and sources.
 const brokerOutage = 30 * time.Second
 
-// kafkaRig is a rig whose topic has a replica on each of three brokers.
-type kafkaRig struct {
-	*rig
+// kafkaHarness is a harness whose topic has a replica on each of three brokers.
+type kafkaHarness struct {
+	*harness
 	cluster *brokertest.Cluster
 	admin   *kadm.Client
 	topic   string
@@ -34,21 +34,21 @@ type kafkaRig struct {
 }
 
 // startOnKafkaCluster starts a system whose topic needs minInSync replicas.
-func startOnKafkaCluster(t *testing.T, minInSync string) *kafkaRig {
+func startOnKafkaCluster(t *testing.T, minInSync string) *kafkaHarness {
 	t.Helper()
 	situation(t)
 	cluster := brokertest.NewKafkaCluster(t)
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addresses...), kgo.MetadataMinAge(tick))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	k := &kafkaRig{cluster: cluster, admin: kadm.NewClient(client), topic: "changes"}
+	k := &kafkaHarness{cluster: cluster, admin: kadm.NewClient(client), topic: "changes"}
 	testkit.AwaitEvery(t, "a cluster that all brokers have joined", deadline, tick, func() bool {
 		brokers, err := k.admin.ListBrokers(t.Context())
 		return err == nil && len(brokers) == len(cluster.Addresses)
 	})
 	require.NoError(t, brokertest.CreateTopic(t.Context(), k.admin, k.topic, partitions, map[string]*string{"min.insync.replicas": &minInSync}))
 	address := brokertest.TopicAddress{Brokers: cluster.Addresses, Name: k.topic, Group: k.topic}
-	k.rig = start(t, setup{transport: &kafkaTopic{
+	k.harness = start(t, setup{transport: &kafkaTopic{
 		TopicAddress:    address,
 		consumerOptions: []kgo.Opt{kgo.Dialer(k.consumersWall.dial)},
 		producerOptions: []kgo.Opt{kgo.Dialer(k.relaysWall.dial)},
@@ -59,7 +59,7 @@ func startOnKafkaCluster(t *testing.T, minInSync string) *kafkaRig {
 }
 
 // finish also requires that no concern has needed a person. An outage would need one later, so it must end.
-func (k *kafkaRig) finish() {
+func (k *kafkaHarness) finish() {
 	k.t.Helper()
 	k.await("the end of all outages", func() bool {
 		return !slices.ContainsFunc(health.Judge(k.status.read()), func(c health.Concern) bool {
@@ -67,12 +67,12 @@ func (k *kafkaRig) finish() {
 		})
 	})
 	alarms := k.status.stop()
-	k.rig.finish()
+	k.harness.finish()
 	require.Empty(k.t, alarms, "PROMISE BROKEN: a false alarm")
 }
 
 // awaitReplicas waits until all replicas are in sync, also those of the group's offsets.
-func (k *kafkaRig) awaitReplicas() {
+func (k *kafkaHarness) awaitReplicas() {
 	k.t.Helper()
 	k.await("all replicas in sync", func() bool {
 		topics, err := k.admin.ListTopicsWithInternal(k.t.Context())
@@ -83,7 +83,7 @@ func (k *kafkaRig) awaitReplicas() {
 }
 
 // coordinator returns the broker that coordinates the group. It also leads a partition.
-func (k *kafkaRig) coordinator() int {
+func (k *kafkaHarness) coordinator() int {
 	k.t.Helper()
 	found := k.admin.FindGroupCoordinators(k.t.Context(), k.topic)[k.topic]
 	require.NoError(k.t, found.Err)
@@ -96,12 +96,12 @@ func (k *kafkaRig) coordinator() int {
 }
 
 // sitOutOutage waits for brokerOutage, and requires that the load was held up meanwhile.
-func (r *rig) sitOutOutage() {
-	r.t.Helper()
+func (h *harness) sitOutOutage() {
+	h.t.Helper()
 	began := time.Now()
-	r.await("the end of the outage", func() bool { return time.Since(began) > brokerOutage })
-	_, resumed := r.tables().Resume(began, accounts)
-	require.False(r.t, resumed, "the cluster had no outage")
+	h.await("the end of the outage", func() bool { return time.Since(began) > brokerOutage })
+	_, resumed := h.tables().Resume(began, accounts)
+	require.False(h.t, resumed, "the cluster had no outage")
 }
 
 func TestKafka_RollingRestart(t *testing.T) {
@@ -187,7 +187,7 @@ func TestKafka_OneBrokerUnreachable(t *testing.T) {
 }
 
 // mereLeader returns a broker that leads a partition, and coordinates neither the group nor its marks.
-func (k *kafkaRig) mereLeader() int32 {
+func (k *kafkaHarness) mereLeader() int32 {
 	k.t.Helper()
 	marks := k.topic + lostcommits.CheckpointSuffix
 	found := k.admin.FindGroupCoordinators(k.t.Context(), k.topic, marks)

@@ -25,23 +25,23 @@ type mishap struct {
 	name string
 
 	// begin starts the span that will be lost. The function that it returns loses it.
-	begin func(r *rig) (lose func())
+	begin func(r *harness) (lose func())
 }
 
 var (
-	laggingReplica = mishap{name: "LaggingReplica", begin: func(r *rig) func() {
+	laggingReplica = mishap{name: "LaggingReplica", begin: func(r *harness) func() {
 		r.pair.Standby.Stop()
 		return func() { r.pair.Failover(r.t) }
 	}}
 
-	pointInTime = mishap{name: "PointInTime", begin: func(r *rig) func() {
+	pointInTime = mishap{name: "PointInTime", begin: func(r *harness) func() {
 		r.pair.Standby.Stop()
 		r.awaitChanges(100) // the restore replays these
 		target := time.Now()
 		return func() { r.pair.RecoverTo(r.t, target) }
 	}}
 
-	snapshot = mishap{name: "Snapshot", begin: func(r *rig) func() {
+	snapshot = mishap{name: "Snapshot", begin: func(r *harness) func() {
 		r.pair.Standby.Stop()
 		server := r.pair.Primary
 		taken := server.Snapshot(r.t)
@@ -66,29 +66,29 @@ const (
 var restarts = []restart{keptRunning, startsAfresh}
 
 // startAndLose starts a system, and loses commits of its consumers.
-func startAndLose(t *testing.T, s setup, m mishap, when restart) *rig {
+func startAndLose(t *testing.T, s setup, m mishap, when restart) *harness {
 	t.Helper()
 	s.failing, s.asynchronous = consumersDatabase, true
-	r := start(t, s)
+	h := start(t, s)
 	time.Sleep(window) // the consumers record their first progress
-	lose := m.begin(r)
-	r.awaitChanges(gap)
-	r.awaitEffects(time.Now())
+	lose := m.begin(h)
+	h.awaitChanges(gap)
+	h.awaitEffects(time.Now())
 	if when == startsAfresh {
-		r.stopConsumers()
+		h.stopConsumers()
 	}
-	visible := r.failingDB.visibleRows(t)
+	visible := h.failingDB.visibleRows(t)
 
 	lose()
 
-	r.failingDB.moveName()
-	removed := r.failingDB.missing(t, visible)
+	h.failingDB.moveName()
+	removed := h.failingDB.missing(t, visible)
 	require.Greater(t, removed, gap/2, "the situation did not happen: no commits were lost")
-	r.note("removed", removed)
+	h.note("removed", removed)
 	if when == startsAfresh {
-		r.startConsumers()
+		h.startConsumers()
 	}
-	return r
+	return h
 }
 
 // The consumer pauses at the gap. After semel recover -yes, each message has one
@@ -107,45 +107,45 @@ func TestLostCommits_Recover(t *testing.T) {
 }
 
 // recoverWith waits for the pause, and then recovers as the manual tells an operator to.
-func (r *rig) recoverWith(semel string) {
-	r.t.Helper()
-	r.awaitLog(lossReport)
-	for _, c := range r.consumers {
-		if r.running[c.process] {
-			r.await("the pause of each consumer", func() bool { return slices.Contains(c.inbox.Stats().PausedBy, "lost_commits") })
+func (h *harness) recoverWith(semel string) {
+	h.t.Helper()
+	h.awaitLog(lossReport)
+	for _, c := range h.consumers {
+		if h.running[c.process] {
+			h.await("the pause of each consumer", func() bool { return slices.Contains(c.inbox.Stats().PausedBy, "lost_commits") })
 		}
 	}
-	r.awaitChanges(100)
-	r.requireOpenLoss(semel)
-	require.Greater(r.t, len(r.tables().Lost()), gap/2, "PROMISE BROKEN: the consumer went back without a decision")
+	h.awaitChanges(100)
+	h.requireOpenLoss(semel)
+	require.Greater(h.t, len(h.tables().Lost()), gap/2, "PROMISE BROKEN: the consumer went back without a decision")
 
-	decided, err := r.operate(semel, "recover", "-yes")
-	require.NoError(r.t, err, decided)
+	decided, err := h.operate(semel, "recover", "-yes")
+	require.NoError(h.t, err, decided)
 
-	r.finishRecovery()
+	h.finishRecovery()
 }
 
-func (r *rig) requireOpenLoss(semel string) {
-	r.t.Helper()
-	shown, err := r.operate(semel, "recover")
-	require.Error(r.t, err, "PROMISE BROKEN: semel recover asks for no decision: %s", shown)
-	require.Contains(r.t, shown, consumerName)
+func (h *harness) requireOpenLoss(semel string) {
+	h.t.Helper()
+	shown, err := h.operate(semel, "recover")
+	require.Error(h.t, err, "PROMISE BROKEN: semel recover asks for no decision: %s", shown)
+	require.Contains(h.t, shown, consumerName)
 }
 
 // operate runs the command as an operator of the consumer's database.
-func (r *rig) operate(semel string, args ...string) (output string, err error) {
-	cmd := exec.CommandContext(r.t.Context(), semel, args...)
-	cmd.Env = append(os.Environ(), "DATABASE_URL="+r.consumerDB.directURL(operatorRole))
+func (h *harness) operate(semel string, args ...string) (output string, err error) {
+	cmd := exec.CommandContext(h.t.Context(), semel, args...)
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+h.consumerDB.directURL(operatorRole))
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 
-func (r *rig) finishRecovery() {
-	r.t.Helper()
-	r.awaitResume(time.Now())
-	r.await("the end of the loss", func() bool { return !slices.ContainsFunc(r.losses(), lostcommits.Loss.IsOpen) })
-	require.Zero(r.t, r.count(), "PROMISE BROKEN")
-	require.NotEmpty(r.t, r.losses(), "the loss is not on record")
+func (h *harness) finishRecovery() {
+	h.t.Helper()
+	h.awaitResume(time.Now())
+	h.await("the end of the loss", func() bool { return !slices.ContainsFunc(h.losses(), lostcommits.Loss.IsOpen) })
+	require.Zero(h.t, h.count(), "PROMISE BROKEN")
+	require.NotEmpty(h.t, h.losses(), "the loss is not on record")
 }
 
 // With AutoRecover, the consumer goes back to the gap without an operator.
@@ -155,11 +155,11 @@ func TestLostCommits_AutoRecover(t *testing.T) {
 		t.Run(string(when), func(t *testing.T) {
 			topic := sharedKafka(t)
 			topic.autoRecover = true
-			r := startAndLose(t, setup{transport: topic}, laggingReplica, when)
+			h := startAndLose(t, setup{transport: topic}, laggingReplica, when)
 
-			r.awaitLog(lossReport)
+			h.awaitLog(lossReport)
 
-			r.finishRecovery()
+			h.finishRecovery()
 		})
 	}
 }
@@ -170,51 +170,51 @@ func TestLostCommits_RabbitMQ(t *testing.T) {
 	situation(t)
 	for _, m := range mishaps {
 		t.Run(m.name, func(t *testing.T) {
-			r := startAndLose(t, setup{transport: sharedRabbitMQ(t)}, m, keptRunning)
-			r.awaitResume(time.Now())
-			r.awaitLog(lossReport)
-			r.await("the record of the loss", func() bool { return len(r.losses()) > 0 })
+			h := startAndLose(t, setup{transport: sharedRabbitMQ(t)}, m, keptRunning)
+			h.awaitResume(time.Now())
+			h.awaitLog(lossReport)
+			h.await("the record of the loss", func() bool { return len(h.losses()) > 0 })
 
-			r.finishWithReportedLoss()
+			h.finishWithReportedLoss()
 		})
 	}
 }
 
 // finishWithReportedLoss ends a situation whose source cannot go back. The losses on record
 // must cover every lost message.
-func (r *rig) finishWithReportedLoss() {
-	r.t.Helper()
-	r.resend = r.losses()
-	count := r.count()
-	require.Positive(r.t, count.Lost, "the situation did not happen: no message was lost")
-	require.Empty(r.t, r.unreported(r.tables()), "PROMISE BROKEN: lost messages lie outside the reported span")
+func (h *harness) finishWithReportedLoss() {
+	h.t.Helper()
+	h.resend = h.losses()
+	count := h.count()
+	require.Positive(h.t, count.Lost, "the situation did not happen: no message was lost")
+	require.Empty(h.t, h.unreported(h.tables()), "PROMISE BROKEN: lost messages lie outside the reported span")
 	count.Lost = 0
-	require.Zero(r.t, count, "PROMISE BROKEN")
+	require.Zero(h.t, count, "PROMISE BROKEN")
 }
 
-// unreported returns the changes without an effect that no span of r.resend covers.
-func (r *rig) unreported(tables clusters.Tables) []clusters.Change {
+// unreported returns the changes without an effect that no span of h.resend covers.
+func (h *harness) unreported(tables clusters.Tables) []clusters.Change {
 	return slices.DeleteFunc(tables.Lost(), func(c clusters.Change) bool {
-		return slices.ContainsFunc(r.resend, func(l lostcommits.Loss) bool { return !c.Written.Before(l.Since) && !c.Written.After(l.Until) })
+		return slices.ContainsFunc(h.resend, func(l lostcommits.Loss) bool { return !c.Written.Before(l.Since) && !c.Written.After(l.Until) })
 	})
 }
 
 // losses returns all losses on record, also the closed ones.
-func (r *rig) losses() []lostcommits.Loss {
-	r.t.Helper()
-	pool := connect(r.t, r.consumerDB.primary().LocalURL())
+func (h *harness) losses() []lostcommits.Loss {
+	h.t.Helper()
+	pool := connect(h.t, h.consumerDB.primary().LocalURL())
 	defer pool.Close()
-	losses, err := lostcommits.NewStore("").List(r.t.Context(), pool, lostcommits.Filter{Closed: true})
-	require.NoError(r.t, err)
+	losses, err := lostcommits.NewStore("").List(h.t.Context(), pool, lostcommits.Filter{Closed: true})
+	require.NoError(h.t, err)
 	return losses
 }
 
 // requireNoAlarm fails if a consumer has reported a loss. The log also has the reports
 // whose record a failover has removed.
-func (r *rig) requireNoAlarm() {
-	r.t.Helper()
-	require.Empty(r.t, r.log.Lines(lossReport), "PROMISE BROKEN: a false alarm")
-	require.Empty(r.t, r.losses(), "PROMISE BROKEN: a false alarm")
+func (h *harness) requireNoAlarm() {
+	h.t.Helper()
+	require.Empty(h.t, h.log.Lines(lossReport), "PROMISE BROKEN: a false alarm")
+	require.Empty(h.t, h.losses(), "PROMISE BROKEN: a false alarm")
 }
 
 func buildSemel(t *testing.T) string {

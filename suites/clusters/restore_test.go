@@ -20,31 +20,31 @@ func TestLostCommits_WhilePaused(t *testing.T) {
 	situation(t)
 	semel := buildSemel(t)
 	hooks := workingEndpoint{startEndpoint(t)}
-	r := start(t, setup{transport: hooks, failing: consumersDatabase, asynchronous: true})
-	out, err := r.operate(semel, "consumer", "pause", "-yes", consumerName)
+	h := start(t, setup{transport: hooks, failing: consumersDatabase, asynchronous: true})
+	out, err := h.operate(semel, "consumer", "pause", "-yes", consumerName)
 	require.NoError(t, err, out)
-	r.await("the pause", func() bool { return len(r.consumers[0].inbox.Stats().PausedBy) > 0 })
-	lose := snapshot.begin(r)
-	r.awaitStored(gap)
+	h.await("the pause", func() bool { return len(h.consumers[0].inbox.Stats().PausedBy) > 0 })
+	lose := snapshot.begin(h)
+	h.awaitStored(gap)
 	hooks.close() // a webhook after the restore would reveal the loss
 
 	lose()
-	r.stopConsumers()
-	r.startConsumers()
+	h.stopConsumers()
+	h.startConsumers()
 
-	r.requireOpenLoss(semel)
-	out, err = r.operate(semel, "consumer", "resume", "-yes", consumerName)
+	h.requireOpenLoss(semel)
+	out, err = h.operate(semel, "consumer", "resume", "-yes", consumerName)
 	require.NoError(t, err, out)
-	r.awaitResume(time.Now())
-	r.finishWithReportedLoss()
+	h.awaitResume(time.Now())
+	h.finishWithReportedLoss()
 }
 
 // awaitStored waits until the consumers have stored n further messages.
-func (r *rig) awaitStored(n int64) {
-	r.t.Helper()
+func (h *harness) awaitStored(n int64) {
+	h.t.Helper()
 	stored := func(s inbox.Stats) int64 { return s.Stored }
-	want := r.total(stored) + n
-	r.await("further stored messages", func() bool { return r.total(stored) >= want })
+	want := h.total(stored) + n
+	h.await("further stored messages", func() bool { return h.total(stored) >= want })
 }
 
 // A dump is restored without privileges, and the grants arrive seconds later.
@@ -52,13 +52,13 @@ func (r *rig) awaitStored(n int64) {
 func TestLostCommits_GrantsArriveLate(t *testing.T) {
 	situation(t)
 	semel := buildSemel(t)
-	r := startAndLose(t, setup{}, restoredDump("--no-privileges"), keptRunning)
-	r.awaitLog("permission denied")
+	h := startAndLose(t, setup{}, restoredDump("--no-privileges"), keptRunning)
+	h.awaitLog("permission denied")
 	time.Sleep(window) // each part of the consumer meets a refusal
 
-	r.consumerDB.primary().Exec(t, grants(t))
+	h.consumerDB.primary().Exec(t, grants(t))
 
-	r.recoverWith(semel)
+	h.recoverWith(semel)
 }
 
 // A dump is restored beside the database, and the two names are swapped. The server
@@ -74,14 +74,14 @@ func TestLostCommits_NamesSwapped(t *testing.T) {
 // restoredDump restores a dump into a second database of the running server, which later
 // takes the name of the first. The flags are those of pg_restore.
 func restoredDump(flags ...string) mishap {
-	return mishap{begin: func(r *rig) func() {
-		r.pair.Standby.Stop()
-		dump := filepath.Join(r.t.TempDir(), "dump")
-		r.runClient("pg_dump", "postgres", "--format=custom", "--file="+dump)
-		r.pair.Primary.Exec(r.t, `CREATE DATABASE restored`)
-		r.runClient("pg_restore", "restored", append([]string{dump}, flags...)...)
+	return mishap{begin: func(h *harness) func() {
+		h.pair.Standby.Stop()
+		dump := filepath.Join(h.t.TempDir(), "dump")
+		h.runClient("pg_dump", "postgres", "--format=custom", "--file="+dump)
+		h.pair.Primary.Exec(h.t, `CREATE DATABASE restored`)
+		h.runClient("pg_restore", "restored", append([]string{dump}, flags...)...)
 		return func() {
-			r.runClient("psql", "template1", "--set=ON_ERROR_STOP=1",
+			h.runClient("psql", "template1", "--set=ON_ERROR_STOP=1",
 				"-c", `ALTER DATABASE postgres ALLOW_CONNECTIONS false`,
 				"-c", `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'postgres'`,
 				"-c", `ALTER DATABASE postgres RENAME TO replaced; ALTER DATABASE restored RENAME TO postgres`)
@@ -90,9 +90,9 @@ func restoredDump(flags ...string) mishap {
 }
 
 // runClient runs a client program of PostgreSQL on one database of the failing server.
-func (r *rig) runClient(program, database string, args ...string) {
-	r.t.Helper()
-	url := strings.Replace(r.pair.Primary.URL(), "/postgres?", "/"+database+"?", 1)
-	out, err := exec.CommandContext(r.t.Context(), program, append([]string{"--dbname=" + url}, args...)...).CombinedOutput()
-	require.NoError(r.t, err, "%s", out)
+func (h *harness) runClient(program, database string, args ...string) {
+	h.t.Helper()
+	url := strings.Replace(h.pair.Primary.URL(), "/postgres?", "/"+database+"?", 1)
+	out, err := exec.CommandContext(h.t.Context(), program, append([]string{"--dbname=" + url}, args...)...).CombinedOutput()
+	require.NoError(h.t, err, "%s", out)
 }

@@ -23,28 +23,28 @@ import (
 const gap = 300
 
 // finishWithGhosts ends a situation in which the failover has removed changes.
-func (r *rig) finishWithGhosts(removed int) {
-	r.t.Helper()
-	r.note("removed", removed)
-	count := r.count()
+func (h *harness) finishWithGhosts(removed int) {
+	h.t.Helper()
+	h.note("removed", removed)
+	count := h.count()
 	count.Ghosts = 0
-	require.Zero(r.t, count, "PROMISE BROKEN")
-	r.requireNoAlarm()
-	require.Greater(r.t, removed, gap/2, "the situation did not happen: the standby did not lag")
+	require.Zero(h.t, count, "PROMISE BROKEN")
+	h.requireNoAlarm()
+	require.Greater(h.t, removed, gap/2, "the situation did not happen: the standby did not lag")
 }
 
 func TestLostEvents_SequenceGoesBack(t *testing.T) {
 	eachVariant(t, []variant{plain, twoOfEach, relayOnLog}, func(t *testing.T, s setup) {
 		s.failing, s.asynchronous = producersDatabase, true
-		r := start(t, s)
+		h := start(t, s)
 
-		r.pair.Standby.Stop()
-		r.awaitChanges(gap)
-		removed, promoted := r.failover()
+		h.pair.Standby.Stop()
+		h.awaitChanges(gap)
+		removed, promoted := h.failover()
 
-		r.awaitResume(promoted)
-		r.awaitChanges(gap)
-		r.finishWithGhosts(removed)
+		h.awaitResume(promoted)
+		h.awaitChanges(gap)
+		h.finishWithGhosts(removed)
 	})
 }
 
@@ -52,24 +52,24 @@ func TestLostEvents_SequenceGoesBack(t *testing.T) {
 // have passed the old seq. So it never sees the sequence go back.
 func TestLostEvents_RelayReconnectsLate(t *testing.T) {
 	topic, network := topicBehindNetwork(t)
-	r := start(t, setup{transport: topic, failing: producersDatabase, asynchronous: true, route: oneName})
-	r.pair.Standby.Stop()
-	r.awaitChanges(gap)
+	h := start(t, setup{transport: topic, failing: producersDatabase, asynchronous: true, route: oneName})
+	h.pair.Standby.Stop()
+	h.awaitChanges(gap)
 	network.setDown(true)
-	r.await("an outage of the relay", func() bool { return r.relays[0].relay.Stats().Outages > 0 })
+	h.await("an outage of the relay", func() bool { return h.relays[0].relay.Stats().Outages > 0 })
 	const lastSeq = `SELECT max(seq) FROM semel.outbox`
-	before := pgserver.Query[int64](t, r.pair.Primary, lastSeq)
+	before := pgserver.Query[int64](t, h.pair.Primary, lastSeq)
 
-	r.failingDB.name.Refuse(true)
-	removed, _ := r.failover()
-	r.pair.Primary.Await(t, `SELECT (`+lastSeq+`) > $1`, before+gap)
-	r.failingDB.name.Refuse(false)
-	r.pair.Primary.Await(t, `SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = $1`, relayRole)
+	h.failingDB.name.Refuse(true)
+	removed, _ := h.failover()
+	h.pair.Primary.Await(t, `SELECT (`+lastSeq+`) > $1`, before+gap)
+	h.failingDB.name.Refuse(false)
+	h.pair.Primary.Await(t, `SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = $1`, relayRole)
 	time.Sleep(window)
 	network.setDown(false)
 
-	r.awaitResume(time.Now())
-	r.finishWithGhosts(removed)
+	h.awaitResume(time.Now())
+	h.finishWithGhosts(removed)
 }
 
 // The relay still holds lost events in memory when new events get their seq.
@@ -77,20 +77,20 @@ func TestLostEvents_RelayReconnectsLate(t *testing.T) {
 func TestLostEvents_SeqReusedInMemory(t *testing.T) {
 	const attemptTimeout = 15 * time.Second // outlasts the stall, so that the relay keeps its events
 	topic, network := topicBehindNetwork(t, kafka.WithinAttempt(attemptTimeout)...)
-	r := start(t, setup{transport: topic, failing: producersDatabase, asynchronous: true, attemptTimeout: attemptTimeout})
-	r.pair.Standby.Stop()
-	r.awaitChanges(gap / 3)
+	h := start(t, setup{transport: topic, failing: producersDatabase, asynchronous: true, attemptTimeout: attemptTimeout})
+	h.pair.Standby.Stop()
+	h.awaitChanges(gap / 3)
 	network.stall.Lock()
 	resume := sync.OnceFunc(network.stall.Unlock)
 	defer resume()
-	r.awaitChanges(gap / 3)
+	h.awaitChanges(gap / 3)
 
-	removed, _ := r.failover()
-	r.awaitChanges(gap)
+	removed, _ := h.failover()
+	h.awaitChanges(gap)
 	resume()
 
-	r.awaitResume(time.Now())
-	r.finishWithGhosts(removed)
+	h.awaitResume(time.Now())
+	h.finishWithGhosts(removed)
 }
 
 // network is the relay's way to Kafka. It is safe for concurrent use.

@@ -33,7 +33,7 @@ type process struct {
 	err   error
 }
 
-func (r *rig) spawn(run func(context.Context) error) *process {
+func (h *harness) spawn(run func(context.Context) error) *process {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &process{ended: make(chan struct{})}
 	go func() {
@@ -43,10 +43,10 @@ func (r *rig) spawn(run func(context.Context) error) *process {
 	p.stop = sync.OnceFunc(func() {
 		cancel()
 		<-p.ended
-		delete(r.running, p)
+		delete(h.running, p)
 	})
-	r.running[p] = true
-	r.t.Cleanup(p.stop)
+	h.running[p] = true
+	h.t.Cleanup(p.stop)
 	return p
 }
 
@@ -56,39 +56,39 @@ type consumer struct {
 }
 
 // startConsumer starts a consumer that remembers nothing of earlier ones.
-func (r *rig) startConsumer() *consumer {
-	r.t.Helper()
-	return r.startConsumerOn(r.consumerDB, r.setup.transport)
+func (h *harness) startConsumer() *consumer {
+	h.t.Helper()
+	return h.startConsumerOn(h.consumerDB, h.setup.transport)
 }
 
-func (r *rig) startConsumerOn(d *database, from transport) *consumer {
-	r.t.Helper()
-	pool := connect(r.t, d.urls[applicationRole])
-	log := r.log.Logger(slog.LevelInfo).With(slog.String("process", fmt.Sprint("consumer-", len(r.consumers))))
-	config := inbox.Config{Ordering: inbox.Strict, MaxBatch: r.setup.maxBatch, Logger: log}
-	if r.setup.shortTimeouts {
+func (h *harness) startConsumerOn(d *database, from transport) *consumer {
+	h.t.Helper()
+	pool := connect(h.t, d.urls[applicationRole])
+	log := h.log.Logger(slog.LevelInfo).With(slog.String("process", fmt.Sprint("consumer-", len(h.consumers))))
+	config := inbox.Config{Ordering: inbox.Strict, MaxBatch: h.setup.maxBatch, Logger: log}
+	if h.setup.shortTimeouts {
 		config.HandlerTimeout, config.StatementTimeout, config.DrainTimeout = 2*time.Second, 2*time.Second, time.Second
 		config.OutageMaxDelay, config.Lease = time.Second, 10*time.Second
 	}
-	if r.setup.unordered {
+	if h.setup.unordered {
 		config.Ordering = inbox.BestEffort
 	}
-	if r.provider != nil {
-		config.Prepare = r.provider.prepare(r.t, pool, log)
+	if h.provider != nil {
+		config.Prepare = h.provider.prepare(h.t, pool, log)
 	}
-	if r.setup.configure != nil {
-		r.setup.configure(&config)
+	if h.setup.configure != nil {
+		h.setup.configure(&config)
 	}
 	in, err := inbox.New(pool, consumerName, handler.JSON(apply), config)
-	require.NoError(r.t, err)
-	if r.setup.copies {
+	require.NoError(h.t, err)
+	if h.setup.copies {
 		testhook.Of(in).ExpectDuplicates()
 	}
-	c := &consumer{inbox: in, process: r.spawn(func(ctx context.Context) error {
+	c := &consumer{inbox: in, process: h.spawn(func(ctx context.Context) error {
 		defer pool.Close()
 		return from.consume(ctx, in, log)
 	})}
-	r.consumers = append(r.consumers, c)
+	h.consumers = append(h.consumers, c)
 	return c
 }
 
@@ -98,15 +98,15 @@ func apply(ctx context.Context, tx pgx.Tx, event changed, _ *handler.Message) er
 	return err
 }
 
-func (r *rig) startConsumers() {
-	r.t.Helper()
-	for range r.setup.processes {
-		r.startConsumer()
+func (h *harness) startConsumers() {
+	h.t.Helper()
+	for range h.setup.processes {
+		h.startConsumer()
 	}
 }
 
-func (r *rig) stopConsumers() {
-	for _, c := range r.consumers {
+func (h *harness) stopConsumers() {
+	for _, c := range h.consumers {
 		c.stop()
 	}
 }
@@ -116,22 +116,22 @@ type relay struct {
 	relay *outbox.Relay
 }
 
-func (r *rig) startRelay() {
-	r.t.Helper()
-	pool := connect(r.t, r.producerDB.urls[relayRole])
-	name := fmt.Sprint("relay-", len(r.relays))
-	log := r.log.Logger(slog.LevelInfo).With(slog.String("process", name))
-	config := outbox.RelayConfig{Name: name, AttemptTimeout: r.setup.attemptTimeout, Logger: log}
-	if r.setup.followsLog {
+func (h *harness) startRelay() {
+	h.t.Helper()
+	pool := connect(h.t, h.producerDB.urls[relayRole])
+	name := fmt.Sprint("relay-", len(h.relays))
+	log := h.log.Logger(slog.LevelInfo).With(slog.String("process", name))
+	config := outbox.RelayConfig{Name: name, AttemptTimeout: h.setup.attemptTimeout, Logger: log}
+	if h.setup.followsLog {
 		config.Engine = replication.Engine{}
 	}
-	publisher := r.setup.transport.publisher(r.t, log)
-	if r.setup.copies {
+	publisher := h.setup.transport.publisher(h.t, log)
+	if h.setup.copies {
 		publisher = &copying{Publisher: publisher}
 	}
 	created, err := outbox.NewRelay(pool, publisher, config)
-	require.NoError(r.t, err)
-	r.relays = append(r.relays, &relay{relay: created, process: r.spawn(func(ctx context.Context) error {
+	require.NoError(h.t, err)
+	h.relays = append(h.relays, &relay{relay: created, process: h.spawn(func(ctx context.Context) error {
 		defer pool.Close()
 		return created.Run(ctx)
 	})})

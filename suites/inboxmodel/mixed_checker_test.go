@@ -30,7 +30,7 @@ const (
 	falseLoss       = "a loss is reported without a restore"
 	noEnd           = "no end"
 	processDied     = "the process died"
-	rigFailed       = "the test itself failed"
+	harnessFailed   = "the test itself failed"
 )
 
 // took is a row of the user's table.

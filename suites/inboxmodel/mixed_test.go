@@ -262,7 +262,7 @@ func (th *theatre) play(h history) verdict {
 	cmd.Env, cmd.Stderr = append(os.Environ(), playerVariable+"=1"), &stderr
 	p, err := child.Start(cmd)
 	if err != nil {
-		return verdict{Broken: rigFailed, Detail: err.Error()}
+		return verdict{Broken: harnessFailed, Detail: err.Error()}
 	}
 	defer p.Kill()
 	var a answer

@@ -94,7 +94,7 @@ func playHistory(ctx context.Context, r request) (a answer) {
 	if b, ok := errors.AsType[*broken](err); ok {
 		a.Verdict = b.verdict
 	} else if err != nil {
-		a.Verdict = verdict{Broken: rigFailed, Detail: err.Error()}
+		a.Verdict = verdict{Broken: harnessFailed, Detail: err.Error()}
 	}
 	for _, count := range w.shortcuts {
 		a.Shortcuts += count()

@@ -29,7 +29,7 @@ type event struct {
 	committed, confirmed bool
 }
 
-// checker checks the relay's promises, and remembers the first broken one. It is safe for concurrent use.
+// checker verifies the relay's promises, and remembers the first broken one. It is safe for concurrent use.
 type checker struct {
 	ordered bool // ordered is set if the publisher keeps the order within a call.
 

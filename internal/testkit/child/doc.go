@@ -1,4 +1,4 @@
-// Package child runs the processes that tests and rigs kill, stop or crash.
+// Package child runs the processes that tests and harnesses kill, stop or crash.
 //
 // In the parent, [Start] starts any program, and [Spawn] starts the running test
 // binary again. A test's TestMain recognises the child by a variable:

@@ -64,8 +64,8 @@ type setup struct {
 	attemptTimeout time.Duration // of the relays
 }
 
-// rig is the running system of a situation. Only the test's goroutine may use it.
-type rig struct {
+// harness is the running system of a situation. Only the test's goroutine may use it.
+type harness struct {
 	t     *testing.T
 	setup setup
 	log   testkit.Log
@@ -92,69 +92,69 @@ type rig struct {
 }
 
 // start starts a system under load, and returns when all its parts work.
-func start(t *testing.T, s setup) *rig {
+func start(t *testing.T, s setup) *harness {
 	t.Helper()
 	situation(t)
 	if s.transport == nil {
 		s.transport = sharedKafka(t)
 	}
 	s.processes = max(s.processes, 1)
-	r := &rig{t: t, setup: s, running: map[*process]bool{}}
-	t.Cleanup(r.explain)
-	r.startDatabases()
+	h := &harness{t: t, setup: s, running: map[*process]bool{}}
+	t.Cleanup(h.explain)
+	h.startDatabases()
 	if s.ledger {
-		r.provider = startProvider(t)
+		h.provider = startProvider(t)
 	}
-	r.startConsumers()
+	h.startConsumers()
 	if s.otherBuckets != nil {
-		r.otherDB = r.producerDB
-		r.startConsumerOn(r.otherDB, s.otherBuckets)
+		h.otherDB = h.producerDB
+		h.startConsumerOn(h.otherDB, s.otherBuckets)
 	}
 	for range s.processes {
-		r.startRelay()
+		h.startRelay()
 	}
-	r.load = startLoad(t, r.producerDB)
-	r.await("the work of all consumers and relays", r.allWork)
+	h.load = startLoad(t, h.producerDB)
+	h.await("the work of all consumers and relays", h.allWork)
 	if s.copies {
-		r.await("a duplicate that needs no claim", func() bool { return r.shortcuts() > 0 })
+		h.await("a duplicate that needs no claim", func() bool { return h.shortcuts() > 0 })
 	}
-	r.awaitEffects(time.Now())
-	return r
+	h.awaitEffects(time.Now())
+	return h
 }
 
-func (r *rig) startDatabases() {
-	r.t.Helper()
-	if r.setup.failing != noDatabase {
-		r.failingDB = startPair(r.t, r.setup)
-		r.pair = r.failingDB.pair
+func (h *harness) startDatabases() {
+	h.t.Helper()
+	if h.setup.failing != noDatabase {
+		h.failingDB = startPair(h.t, h.setup)
+		h.pair = h.failingDB.pair
 	}
-	switch r.setup.failing {
+	switch h.setup.failing {
 	case noDatabase:
-		r.producerDB = startSingle(r.t, r.setup)
-		r.consumerDB = r.producerDB
+		h.producerDB = startSingle(h.t, h.setup)
+		h.consumerDB = h.producerDB
 	case sharedDatabase:
-		r.producerDB, r.consumerDB = r.failingDB, r.failingDB
+		h.producerDB, h.consumerDB = h.failingDB, h.failingDB
 	case consumersDatabase:
-		r.producerDB, r.consumerDB = startSingle(r.t, r.setup), r.failingDB
+		h.producerDB, h.consumerDB = startSingle(h.t, h.setup), h.failingDB
 	case producersDatabase:
-		r.producerDB, r.consumerDB = r.failingDB, startSingle(r.t, r.setup)
+		h.producerDB, h.consumerDB = h.failingDB, startSingle(h.t, h.setup)
 	}
-	if r.setup.beforeStart != nil {
-		r.setup.beforeStart(r.failingDB)
+	if h.setup.beforeStart != nil {
+		h.setup.beforeStart(h.failingDB)
 	}
-	if r.setup.followsLog {
-		createPublication(r.t, r.producerDB)
+	if h.setup.followsLog {
+		createPublication(h.t, h.producerDB)
 	}
 }
 
-func (r *rig) allWork() bool {
-	for _, c := range r.consumers {
+func (h *harness) allWork() bool {
+	for _, c := range h.consumers {
 		if stats := c.inbox.Stats(); stats.Processed+stats.Stored == 0 {
 			return false
 		}
 	}
-	for _, relay := range r.relays {
-		if relay.published() == 0 || r.setup.followsLog && relay.relay.Stats().FromLog == 0 {
+	for _, relay := range h.relays {
+		if relay.published() == 0 || h.setup.followsLog && relay.relay.Stats().FromLog == 0 {
 			return false
 		}
 	}
@@ -162,155 +162,155 @@ func (r *rig) allWork() bool {
 }
 
 // await waits for a state. It fails at the deadline, or if a consumer or relay has ended by itself.
-func (r *rig) await(what string, reached func() bool) {
-	r.t.Helper()
+func (h *harness) await(what string, reached func() bool) {
+	h.t.Helper()
 	for began := time.Now(); !reached(); time.Sleep(tick) {
-		for p := range r.running {
+		for p := range h.running {
 			select {
 			case <-p.ended:
-				r.t.Fatalf("waiting for %s: a process has ended: %v", what, p.err)
+				h.t.Fatalf("waiting for %s: a process has ended: %v", what, p.err)
 			default:
 			}
 		}
 		if time.Since(began) > deadline {
-			r.t.Fatalf("waited in vain for %s", what)
+			h.t.Fatalf("waited in vain for %s", what)
 		}
 	}
 }
 
 // awaitLog waits for a line of Semel's log that has all parts.
-func (r *rig) awaitLog(parts ...string) {
-	r.t.Helper()
-	r.await(fmt.Sprintf("%q in the log", parts), func() bool { return r.log.Has(parts...) })
+func (h *harness) awaitLog(parts ...string) {
+	h.t.Helper()
+	h.await(fmt.Sprintf("%q in the log", parts), func() bool { return h.log.Has(parts...) })
 }
 
 // awaitChanges waits until the writers have committed n further changes.
-func (r *rig) awaitChanges(n int64) {
-	r.t.Helper()
-	want := r.load.committed.Load() + n
-	r.await("further changes", func() bool { return r.load.committed.Load() >= want })
+func (h *harness) awaitChanges(n int64) {
+	h.t.Helper()
+	want := h.load.committed.Load() + n
+	h.await("further changes", func() bool { return h.load.committed.Load() >= want })
 }
 
 // awaitEffects waits until every account has the effect of a change made after the moment.
 // It returns how long after the moment that was.
-func (r *rig) awaitEffects(moment time.Time) (took time.Duration) {
-	r.t.Helper()
-	r.await("new effects in all accounts", func() (resumed bool) {
-		took, resumed = r.tables().Resume(moment, accounts)
+func (h *harness) awaitEffects(moment time.Time) (took time.Duration) {
+	h.t.Helper()
+	h.await("new effects in all accounts", func() (resumed bool) {
+		took, resumed = h.tables().Resume(moment, accounts)
 		return resumed
 	})
 	return took
 }
 
 // awaitResume is awaitEffects after a failure. The line of the situation shows the longest of these times.
-func (r *rig) awaitResume(moment time.Time) {
-	r.t.Helper()
-	r.resume = max(r.resume, r.awaitEffects(moment))
-	continued, _ := r.tables().Continued(moment, accounts) // the effects that were just awaited are among them
-	r.continued = max(r.continued, continued)
+func (h *harness) awaitResume(moment time.Time) {
+	h.t.Helper()
+	h.resume = max(h.resume, h.awaitEffects(moment))
+	continued, _ := h.tables().Continued(moment, accounts) // the effects that were just awaited are among them
+	h.continued = max(h.continued, continued)
 }
 
-func (r *rig) tables() clusters.Tables {
-	r.t.Helper()
+func (h *harness) tables() clusters.Tables {
+	h.t.Helper()
 	// The effects come first, so that each one's change is visible too.
 	var effects []clusters.Effect
-	for _, d := range []*database{r.otherDB, r.consumerDB} {
+	for _, d := range []*database{h.otherDB, h.consumerDB} {
 		if d != nil {
-			effects = append(effects, rowsOf[clusters.Effect](r.t, d, `SELECT change, applied FROM public.effects ORDER BY position`)...)
+			effects = append(effects, rowsOf[clusters.Effect](h.t, d, `SELECT change, applied FROM public.effects ORDER BY position`)...)
 		}
 	}
-	return clusters.Tables{Effects: effects, Changes: rowsOf[clusters.Change](r.t, r.producerDB, `SELECT id, account, number, written FROM public.changes`)}
+	return clusters.Tables{Effects: effects, Changes: rowsOf[clusters.Change](h.t, h.producerDB, `SELECT id, account, number, written FROM public.changes`)}
 }
 
 // total adds up one count of all consumers.
-func (r *rig) total(of func(inbox.Stats) int64) (sum int64) {
-	for _, c := range r.consumers {
+func (h *harness) total(of func(inbox.Stats) int64) (sum int64) {
+	for _, c := range h.consumers {
 		sum += of(c.inbox.Stats())
 	}
 	return sum
 }
 
 // shortcuts adds up the duplicates that a read has proved.
-func (r *rig) shortcuts() (sum int) {
-	for _, c := range r.consumers {
+func (h *harness) shortcuts() (sum int) {
+	for _, c := range h.consumers {
 		sum += int(testhook.Of(c.inbox).Shortcuts())
 	}
 	return sum
 }
 
 // note adds a figure to the line of the situation.
-func (r *rig) note(name string, value int) {
-	r.notes = append(r.notes, fmt.Sprintf("%s=%d", name, value))
+func (h *harness) note(name string, value int) {
+	h.notes = append(h.notes, fmt.Sprintf("%s=%d", name, value))
 }
 
 // finish ends a situation in which no commit was lost. Every count must be 0, and no
 // consumer may have reported a loss.
-func (r *rig) finish() {
-	r.t.Helper()
-	require.Zero(r.t, r.count(), "PROMISE BROKEN")
-	r.requireNoAlarm()
+func (h *harness) finish() {
+	h.t.Helper()
+	require.Zero(h.t, h.count(), "PROMISE BROKEN")
+	h.requireNoAlarm()
 }
 
 // count ends the load, lets the system settle, and prints the line of the situation.
-func (r *rig) count() clusters.Count {
-	r.t.Helper()
-	r.awaitChanges(100)
-	r.load.stop()
-	r.settle()
-	for p := range r.running {
+func (h *harness) count() clusters.Count {
+	h.t.Helper()
+	h.awaitChanges(100)
+	h.load.stop()
+	h.settle()
+	for p := range h.running {
 		p.stop()
-		require.NoError(r.t, p.err, "stop a consumer or relay")
+		require.NoError(h.t, p.err, "stop a consumer or relay")
 	}
 
-	tables := r.tables()
+	tables := h.tables()
 	count := tables.Count()
-	if r.setup.unordered {
+	if h.setup.unordered {
 		count.Reordered = 0
-		r.notes = append(r.notes, "order=unchecked")
+		h.notes = append(h.notes, "order=unchecked")
 	}
-	if r.provider != nil {
-		invoiced, doubled := r.provider.count(r.t)
+	if h.provider != nil {
+		invoiced, doubled := h.provider.count(h.t)
 		count.Lost = max(count.Lost, len(tables.Changes)-invoiced)
 		count.Doubled += doubled
-		r.note("invoices", invoiced+doubled)
+		h.note("invoices", invoiced+doubled)
 	}
-	if r.setup.copies {
-		r.note("shortcuts", r.shortcuts())
+	if h.setup.copies {
+		h.note("shortcuts", h.shortcuts())
 	}
-	dead := pgserver.Query[int](r.t, r.consumerDB.primary(), `SELECT count(*) FROM semel.dead_letters`)
-	r.print(fmt.Sprintf("%s continued=%.1fs resume=%.1fs attempts=%d dead=%d", count, r.continued.Seconds(), r.resume.Seconds(), r.attemptsUsed(), dead))
+	dead := pgserver.Query[int](h.t, h.consumerDB.primary(), `SELECT count(*) FROM semel.dead_letters`)
+	h.print(fmt.Sprintf("%s continued=%.1fs resume=%.1fs attempts=%d dead=%d", count, h.continued.Seconds(), h.resume.Seconds(), h.attemptsUsed(), dead))
 	finished.Add(1)
-	require.Zero(r.t, dead, "dead letters")
-	if r.setup.maxBatch > 1 {
-		require.Positive(r.t, r.total(func(s inbox.Stats) int64 { return s.Batches }), "the situation did not happen: no batch was formed")
+	require.Zero(h.t, dead, "dead letters")
+	if h.setup.maxBatch > 1 {
+		require.Positive(h.t, h.total(func(s inbox.Stats) int64 { return s.Batches }), "the situation did not happen: no batch was formed")
 	}
 	return count
 }
 
-func (r *rig) attemptsUsed() int64 {
-	return r.total(func(s inbox.Stats) int64 { return s.FailedAttempts })
+func (h *harness) attemptsUsed() int64 {
+	return h.total(func(s inbox.Stats) int64 { return s.FailedAttempts })
 }
 
 // settle waits until each change has an effect or is reported as lost, or until no further effects come.
 // It has no deadline while effects come, because a busy machine may need minutes for the backlog.
-func (r *rig) settle() {
-	r.t.Helper()
+func (h *harness) settle() {
+	h.t.Helper()
 	for effects, settled := 0, false; !settled; {
 		since := time.Now()
-		r.await("the next effects", func() bool {
-			tables, before := r.tables(), effects
+		h.await("the next effects", func() bool {
+			tables, before := h.tables(), effects
 			effects = len(tables.Effects)
 			progress := effects != before
-			settled = len(r.unreported(tables)) == 0 || !progress && time.Since(since) > standstill
+			settled = len(h.unreported(tables)) == 0 || !progress && time.Since(since) > standstill
 			return settled || progress
 		})
 		time.Sleep(tick)
 	}
 }
 
-func (r *rig) print(result string) {
-	r.printed = true
-	printLine(r.t, strings.Join(append([]string{result}, r.notes...), " "))
+func (h *harness) print(result string) {
+	h.printed = true
+	printLine(h.t, strings.Join(append([]string{result}, h.notes...), " "))
 }
 
 func printLine(t *testing.T, result string) {
@@ -319,11 +319,11 @@ func printLine(t *testing.T, result string) {
 }
 
 // explain gives a situation that ended early its line, and shows Semel's log after a failure or with -v.
-func (r *rig) explain() {
-	if !r.printed && !r.t.Skipped() {
-		r.print("FAILED before the count")
+func (h *harness) explain() {
+	if !h.printed && !h.t.Skipped() {
+		h.print("FAILED before the count")
 	}
-	if r.t.Failed() || testing.Verbose() {
-		r.t.Logf("Semel's log:\n%.20000s", &r.log)
+	if h.t.Failed() || testing.Verbose() {
+		h.t.Logf("Semel's log:\n%.20000s", &h.log)
 	}
 }
