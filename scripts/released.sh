@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
 # Checks the tree against the API, commands and routes of the last release, and the data of each release.
-# It needs no git history. suites/released/README.md describes the records.
+# The check of the API needs the git history. suites/released/README.md describes the records.
 #
 #   released.sh [api] [cli] [routes] [data]   run these checks; the default is all
-#   released.sh record RELEASE DIR            record the release whose tree is in DIR
+#   released.sh record RELEASE REVISION       record a git revision as the last release
 set -euo pipefail
 shopt -s inherit_errexit
-caller=$PWD
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C GOWORK=off
 
@@ -15,6 +14,7 @@ root=$PWD
 suite=$root/suites/released
 records=$suite/testdata
 apidiff=$root/bin/apidiff
+release_go=$root/internal/testkit/release/release.go # names the commit of the last release
 tmp=$(mktemp -d)
 work=$tmp # each background job has a folder of its own
 pids=()
@@ -40,7 +40,7 @@ releases_with() {
 	(cd "$records" && dirname -- */"$1") | sort -V
 }
 
-# Only the last release has records of its API, commands and routes.
+# Only the last release has records of its commands, routes and manual.
 last=$(releases_with cli.txt)
 
 # in_background starts a job, and keeps its output for await_jobs.
@@ -84,10 +84,10 @@ announced() {
 		END { exit !found }' CHANGELOG.md || fail "CHANGELOG.md has no heading that ends with $last"
 }
 
-# judge fails check $1 for each change in file $2 that breaks the manual of the last release unannounced.
+# require_announced fails check $1 for each change in file $2 that breaks the manual of the last release unannounced.
 # A line of $2 has a name, a tab and its change. A name that manual.txt lacks, such as a new method of an
 # interface, counts like its type. Without a type it counts as shown, as all commands and flags do.
-judge() {
+require_announced() {
 	announced >"$work/announced"
 	verdict "$1" "$(awk -F '\t' '
 		FILENAME == ARGV[1] { status[$1] = $2; next }
@@ -157,7 +157,7 @@ export_api() {
 	(cd "$1" && "$apidiff" -m -w "$2" "$(go list -m)")
 }
 
-# api_changes converts the report of apidiff for module $1 to the input of judge.
+# api_changes converts the report of apidiff for module $1 to the input of require_announced.
 # For example, "- ./inbox.(*Store).Replay: removed" gets the name inbox.Store.Replay.
 api_changes() {
 	awk -v top="$(basename "$(go -C "$1" list -m)")" '/^- / {
@@ -175,18 +175,41 @@ api_changes() {
 	}'
 }
 
-# The path of an api.gz within its release is the folder of its module.
+# unpack_last prints the folder with the files of the last release. The upgrade tests use the same
+# folder, and its constant path lets Go reuse the compiled packages.
+unpack_last() {
+	local commit releases=$root/.services/releases unpacked
+	commit=$(sed -n 's/^const Last Commit = "\(.*\)"$/\1/p' "$release_go")
+	[ -n "$commit" ] || fail "could not find the constant Last in $release_go"
+	git cat-file -e "$commit^{commit}" 2>/dev/null ||
+		fail "the git history lacks the release ${commit:0:8}: use a full clone, or run 'git fetch --unshallow'"
+	if [ ! -d "$releases/$commit" ]; then
+		mkdir -p "$releases"
+		unpacked=$(mktemp -d "$releases/unpack-XXXXXX")
+		git archive --prefix="$commit/" "$commit" | tar -x -C "$unpacked"
+		# The move fails if a test has unpacked the same release meanwhile.
+		mv "$unpacked/$commit" "$releases/" 2>/dev/null || [ -d "$releases/$commit" ]
+		rm -rf "$unpacked"
+	fi
+	echo "$releases/$commit"
+}
+
+# check_api takes the list of modules from the release, so a removed module fails and a new one passes.
 check_api() {
-	local module
+	local tree modules module
+	tree=$(unpack_last)
+	modules=$("$tree/scripts/modules.sh" list public)
 	scripts/tools.sh apidiff
 	: >"$tmp/changes"
-	for module in $(cd "$records/$last" && find . -name api.gz -exec dirname {} + | sort); do
-		gzip -dc "$records/$last/$module/api.gz" >"$tmp/old-api"
-		{ export_api "$module" "$tmp/new-api" && "$apidiff" -m -incompatible "$tmp/old-api" "$tmp/new-api"; } >"$tmp/report" 2>"$tmp/log" ||
-			verdict "$last api" "apidiff in $module: $(cat "$tmp/log")"
+	for module in $modules; do
+		{
+			export_api "$tree/$module" "$tmp/old-api" &&
+				export_api "$module" "$tmp/new-api" &&
+				"$apidiff" -m -incompatible "$tmp/old-api" "$tmp/new-api"
+		} >"$tmp/report" 2>"$tmp/log" || verdict "$last api" "apidiff in $module: $(cat "$tmp/log")"
 		api_changes "$module" <"$tmp/report" >>"$tmp/changes"
 	done
-	judge "$last api" "$tmp/changes"
+	require_announced "$last api" "$tmp/changes"
 }
 
 # A removed command stands for its flags and subcommands, which follow it in the sorted record.
@@ -195,13 +218,13 @@ check_cli() {
 	commands | sort | comm -13 - "$records/$last/cli.txt" | awk '
 		gone && index($0, gone " ") == 1 { next }
 		{ gone = $0; sub(/ VALUE$/, ""); print $0 "\t" (/ -/ ? "removed, or takes a value in only one of the versions" : "removed") }' >"$tmp/changes"
-	judge "$last cli" "$tmp/changes"
+	require_announced "$last cli" "$tmp/changes"
 }
 
 check_routes() {
 	build routes "$suite"/routes/main.go
 	"$tmp/routes" <"$records/$last/routes.txt" | comm -13 - "$records/$last/routes.txt" | sed 's/$/\tremoved/' >"$tmp/changes"
-	judge "$last routes" "$tmp/changes"
+	require_announced "$last routes" "$tmp/changes"
 }
 
 # The programs mostly wait for brokers and polls, so they run beside each other and beside the other checks.
@@ -236,17 +259,6 @@ check_program() {
 }
 
 # The record functions run in the tree of the release, and write into folder $1.
-
-record_api() {
-	local module
-	for module in "${public_modules[@]}"; do
-		export_api "$module" "$tmp/api.zip"
-		# apidiff ignores internal packages, which are half of its file. Status 12: there are none.
-		zip -dq "$tmp/api.zip" '*/internal/*' >/dev/null || [ $? = 12 ]
-		mkdir -p "$1/$module"
-		gzip -9n <"$tmp/api.zip" >"$1/$module/api.gz"
-	done
-}
 
 # The console exports no list of its routes. So each short string of its source is offered to its handler.
 # A name with a dot is an asset, which answers any method but promises only GET.
@@ -301,20 +313,20 @@ require_dumped_schema() {
 }
 
 record() {
-	local release=$1 tree=$2 new=$tmp/new has_part=false
+	local release=$1 commit new=$tmp/new has_part=false
 	[ ! -e "$records/$release" ] || fail "$release is recorded already, and its records never change"
 	[ "$(printf '%s\n' "$last" "$release" | sort -V | tail -n 1)" = "$release" ] || fail "the name $release must sort after $last"
 	! compgen -G "$records/program/${release}_*.go" >/dev/null || has_part=true
-	cd "$caller"
-	cd "$tree"
+	commit=$(git rev-parse --verify --quiet --end-of-options "$2^{commit}") || fail "the git history has no revision $2"
+	git archive --prefix=tree/ "$commit" | tar -x -C "$tmp"
+	cd "$tmp/tree"
 	if $has_part; then
 		[ -n "${SEMEL_TEST_DATABASE_URL:-}" ] || fail "set SEMEL_TEST_DATABASE_URL to a PostgreSQL server on which you may create a database"
 	else
 		require_dumped_schema "$release"
 	fi
-	"$root/scripts/tools.sh" apidiff
 	mkdir "$new"
-	# Export data and the stacks of panics would otherwise hold the paths of this machine.
+	# The stacks of panics would otherwise hold the paths of this machine.
 	export GOFLAGS="${GOFLAGS:-} -trimpath"
 
 	build semel ./cmd/semel
@@ -324,14 +336,15 @@ record() {
 	if $has_part; then
 		record_data "$new" "$release"
 	fi
-	record_api "$new"
 	cp -R "$new" "$records/$release"
-	find "$records/$last" \( -name api.gz -o -name cli.txt -o -name routes.txt -o -name manual.txt -o -type d -empty \) -delete
+	find "$records/$last" \( -name cli.txt -o -name routes.txt -o -name manual.txt -o -type d -empty \) -delete
+	sed "s/^\(const Last Commit = \).*/\1\"$commit\"/" "$release_go" >"$tmp/release.go"
+	cp "$tmp/release.go" "$release_go"
 	echo "RELEASED $release recorded: $(cd "$new" && echo *.*)"
 }
 
 if [ "${1:-}" = record ]; then
-	[ $# = 3 ] || fail "usage: released.sh record RELEASE DIR"
+	[ $# = 3 ] || fail "usage: released.sh record RELEASE REVISION"
 	record "$2" "$3"
 	exit
 fi
