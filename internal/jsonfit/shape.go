@@ -33,6 +33,7 @@ type shape struct {
 
 // field is a field of a struct that encoding/json can set.
 type field struct {
+	name  string
 	key   string
 	typ   reflect.Type
 	shape *shape
@@ -135,6 +136,9 @@ func loose(buffer, key []byte) []byte {
 type candidates struct {
 	fields        []field
 	hasUnexported bool
+
+	// lost describes the fields that hold a value, but cannot be candidates.
+	lost []error
 }
 
 // collect adds the fields of the last struct of path, in which each struct embeds the next.
@@ -142,7 +146,10 @@ func (c *candidates) collect(path []reflect.Type, isOptional bool) {
 	for f := range path[len(path)-1].Fields() {
 		tag, inner := f.Tag.Get("json"), withoutPointer(f.Type)
 		name, embedsStruct := nameIn(tag), f.Anonymous && inner.Kind() == reflect.Struct
-		found := field{key: name, typ: f.Type, hasTag: tag != "", isOptional: isOptional || inner != f.Type, rank: 2 * len(path)}
+		found := field{name: f.Name, key: name, typ: f.Type, hasTag: tag != "", isOptional: isOptional || inner != f.Type, rank: 2 * len(path)}
+		if err := whyLost(f, path); err != nil {
+			c.lost = append(c.lost, err)
+		}
 		switch {
 		case tag == "-", f.Name == "_":
 		case !f.IsExported() && !embedsStruct:
