@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/msgrow"
 )
 
 // texts flattens headers to alternating names and values.
@@ -162,4 +163,26 @@ func FuzzLetter_WriteHeaders(f *testing.F) {
 
 		require.ElementsMatch(t, texts(once), texts(l.WriteHeaders()), "a second call changes nothing")
 	})
+}
+
+// A program publishes a stored message or a dead letter again. A broker drops the tag, so the
+// receiver took the added headers for the producer's, and passed them to its Config.ID.
+func TestAddedHeaders_AreNotPublished(t *testing.T) {
+	t.Parallel()
+
+	const parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+	own := handler.Headers{{Name: "tenant", Value: []byte("north"), Tag: 'S'}}
+	msg := msgrow.WithKey(&handler.Message{Key: []byte("in_1"), Headers: own}, []byte("ann"))
+	msg = msgrow.WithTrace(msg, handler.Headers{{Name: "traceparent", Value: []byte(parent)}})
+
+	for name, write := range map[string]func(*handler.Message) handler.Headers{
+		"Message": (*handler.Message).WriteHeaders,
+		"Letter":  func(msg *handler.Message) handler.Headers { return (&dlq.Letter{Message: msg}).WriteHeaders() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			require.Equal(t, write(&handler.Message{Key: []byte("ann"), Headers: own}), write(msg))
+		})
+	}
 }

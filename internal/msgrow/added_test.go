@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
 )
@@ -40,26 +39,4 @@ func TestAddedHeaders_StoredForm(t *testing.T) {
 		{Name: "traceparent", Value: []byte(second), Tag: '+'},
 	}, msg.Headers)
 	require.Equal(t, received, msgrow.AsReceived(msg))
-}
-
-// A program publishes a stored message or a dead letter again. A broker drops the tag, so the
-// receiver took the added headers for the producer's, and passed them to its Config.ID.
-func TestAddedHeaders_AreNotPublished(t *testing.T) {
-	t.Parallel()
-
-	const parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-	own := handler.Headers{{Name: "tenant", Value: []byte("north"), Tag: 'S'}}
-	msg := msgrow.WithKey(&handler.Message{Key: []byte("in_1"), Headers: own}, []byte("ann"))
-	msg = msgrow.WithTrace(msg, handler.Headers{{Name: "traceparent", Value: []byte(parent)}})
-
-	for name, write := range map[string]func(*handler.Message) handler.Headers{
-		"Message": (*handler.Message).WriteHeaders,
-		"Letter":  func(msg *handler.Message) handler.Headers { return (&dlq.Letter{Message: msg}).WriteHeaders() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			require.Equal(t, write(&handler.Message{Key: []byte("ann"), Headers: own}), write(msg))
-		})
-	}
 }

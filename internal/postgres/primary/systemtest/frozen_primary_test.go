@@ -1,4 +1,4 @@
-package primary_test
+package systemtest_test
 
 import (
 	"context"
