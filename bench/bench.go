@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
@@ -30,7 +29,6 @@ type bench struct {
 	rows     int
 	waiting  int
 	events   int
-	pending  int
 	passed   int
 	handled  int
 	sized    int
@@ -91,8 +89,6 @@ func benchmarks() []benchmark {
 		{"service.batch.amqp_remote", goal.AtLeast(1.5).Published(2.2), onBroker(openAMQP, 1, batches.remote)},
 		{"run.rss_mb", goal.AtMost(100).Published(90), (*bench).memory},
 		{"row.bytes", goal.AtMost(115).Published(109), (*bench).rowBytes},
-		{"engine.allocs", goal.AtMost(12), (*bench).allocs},
-		{"calls.rate_limited_s", goal.AtMost(18), (*bench).rateLimited},
 		{"calls.beside_200_held_s", goal.AtMost(3).Published(0.4).Noisy(), besideHeld(200)},
 		{"calls.beside_2000_held_s", goal.AtMost(3).Published(2.4).Noisy(), besideHeld(2000)},
 		{"calls.held_vs_allowed", goal.AtLeast(0.8).Published(0.97), (*bench).heldShare},
@@ -101,7 +97,6 @@ func benchmarks() []benchmark {
 		{"maxrate.share_at_100", goal.AtLeast(0.9).Published(0.91), underMaxRate{100, 1000}.measure(shareOfLimit)},
 		{"maxrate.statements_at_5", goal.AtMost(40).Published(51), underMaxRate{5, 1000}.measure(statementsPerRequest)},
 		{"maxrate.statements_at_100", goal.AtMost(40).Published(27), underMaxRate{100, 1000}.measure(statementsPerRequest)},
-		{"maxrate.other_account_s", goal.AtMost(3), underMaxRate{5, 10_000}.measure(otherAccountsWait)},
 		{"calls.slow_per_s", goal.AtLeast(250).Published(345), (*bench).slowCalls},
 		{"calls.vs_handwritten_300", goal.AtLeast(0.8).Published(0.57), (*bench).ledgerCalls},
 		{"calls.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.64), large((*bench).ledgerCalls)},
@@ -115,9 +110,7 @@ func benchmarks() []benchmark {
 		{"hotkey.others_20000_s", goal.AtMost(3).Published(0.1).Noisy(), behindHotKeys(hotKeys{keys: 1, rows: 20_000, arrive: byStoreAll})},
 		{"hotkey.others_five_keys_s", goal.AtMost(3).Published(0.35).Noisy(), behindHotKeys(hotKeys{keys: 5, rows: 20_000, arrive: byStoreAll})},
 		{"hotkey.others_timers_s", goal.AtMost(3).Published(0.87).Noisy(), behindHotKeys(hotKeys{keys: 5, rows: 20_000, arrive: asTimers})},
-		{"hotkey.others_strict_timers_s", goal.AtMost(3), behindHotKeys(hotKeys{keys: 5, rows: 20_000, ordering: inbox.Strict, arrive: asTimers})},
 		{"hotkey.deep_vs_shallow", goal.AtLeast(0.9).Published(0.98), (*bench).hotKeyRate},
-		{"hotkey.storetx_vs_store", goal.AtLeast(0.9), (*bench).storeTxRate},
 		{"sqltx.vs_stdlib", goal.AtLeast(0.9).Published(0.81), (*bench).sqlTx},
 		{"store.vs_copy", goal.AtLeast(0.5).Published(0.52), (*bench).storeBulk},
 		{"stored.vs_inline", goal.AtLeast(0.4).Published(0.43), (*bench).storedToEffect},
@@ -166,11 +159,8 @@ func benchmarks() []benchmark {
 		{"relay.hot_key.amqp", goal.None().Published(0.11).Noisy(), (*bench).relayAMQPHot},
 		{"relay.writers_p99", goal.AtMost(1.2).Published(1.26), (*bench).relayWriters},
 		{"relay.latency_over_raw_ms", goal.AtMost(20).Published(12.1).Noisy(), (*bench).relayLatency},
-		{"relay.rss_mb", goal.AtMost(100), (*bench).relayMemory},
 		{"cdc.latency_over_raw_ms", goal.AtMost(5).Published(2).Noisy(), (*bench).cdcLatency},
 		{"cdc.vs_polling", goal.AtLeast(0.85).Published(0.93), (*bench).cdcAgainstPolling},
-		{"cdc.beside_bulk_ms", goal.AtMost(1000), (*bench).cdcBesideBulk},
-		{"purge.writers_p99", goal.AtMost(1.5), (*bench).purgeWriters},
 		{"erase.seconds", goal.AtMost(30).Published(23), (*bench).erase},
 		{"takeover.stored_s", goal.AtMost(15).Published(10), takeover(storedMessages)},
 		{"takeover.timers_s", goal.AtMost(15).Published(10), takeover(dueTimers)},

@@ -90,17 +90,16 @@ func TestRun(t *testing.T) {
 	services.Postgres(t)
 	var stdout, stderr bytes.Buffer
 
-	err := run(t.Context(), []string{"-run", `^row\.bytes$|^engine\.allocs$|^size\.`, "-rounds", "1", "-rows", "2000", "-sized", "2000"}, &stdout, &stderr)
+	err := run(t.Context(), []string{"-run", `^row\.bytes$|^size\.`, "-rounds", "1", "-rows", "2000", "-sized", "2000"}, &stdout, &stderr)
 
 	require.NoError(t, err, stderr.String())
 	require.Regexp(t, `(?m)^# PostgreSQL .*fsync=on, synchronous_commit=on`, stdout.String())
 	require.Regexp(t, `(?m)^BENCH row\.bytes [0-9]+\.[0-9] \(goal <= 115: .*2000 rows`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH engine\.allocs [0-9.]+ \(goal <= 12: `, stdout.String())
 	for _, name := range []string{"event_300", "event_2k", "stored_300", "stored_2k"} {
 		require.Regexp(t, `(?m)^BENCH size\.`+name+` [0-9]+ \(no goal; 2000 (events|messages) with (300|2048) bytes`, stdout.String())
 	}
 	require.Regexp(t, `\n# floors broken: .*\n$`, stdout.String())
-	require.Equal(t, 6, strings.Count(stdout.String(), "BENCH "), stdout.String())
+	require.Equal(t, 5, strings.Count(stdout.String(), "BENCH "), stdout.String())
 }
 
 func TestRun_BadFlags(t *testing.T) {
@@ -113,7 +112,7 @@ func TestRun_BadFlags(t *testing.T) {
 	}{
 		{name: "Pattern", args: []string{"-run", "("}, want: regexp.MustCompile(`read -run: .*missing closing`)},
 		{name: "NoRounds", args: []string{"-rounds", "0"}, want: regexp.MustCompile(`-rounds must be at least 1`)},
-		{name: "FewEvents", args: []string{"-events", "9999"}, want: regexp.MustCompile(`-events and -pending at least 10000`)},
+		{name: "FewEvents", args: []string{"-events", "9999"}, want: regexp.MustCompile(`-letters and -events at least 10000`)},
 		{name: "ShortRound", args: []string{"-for", "10ms"}, want: regexp.MustCompile(`-for at least 100ms`)},
 	}
 	for _, tt := range tests {

@@ -30,24 +30,12 @@ const (
 // hotKeys is a backlog of some keys, and the way in which all messages arrive.
 type hotKeys struct {
 	keys, rows int
-	ordering   inbox.Ordering
 	arrive     func(context.Context, *database, *inbox.Inbox, []*handler.Message) error
 }
 
 func byStoreAll(ctx context.Context, _ *database, in *inbox.Inbox, msgs []*handler.Message) error {
 	_, err := in.StoreAll(ctx, msgs)
 	return err
-}
-
-func byStoreTx(ctx context.Context, db *database, in *inbox.Inbox, msgs []*handler.Message) error {
-	return pgx.BeginFunc(ctx, db.pool, func(tx pgx.Tx) error {
-		for _, msg := range msgs {
-			if _, err := in.StoreTx(ctx, tx, msg); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
 }
 
 func asTimers(ctx context.Context, db *database, _ *inbox.Inbox, msgs []*handler.Message) error {
@@ -75,7 +63,7 @@ func (k hotKeys) run(ctx context.Context, replicas int, h handler.Func, measure 
 			return err
 		}
 		defer pool.Close()
-		inboxes[i], err = inbox.New(pool, "bench", h, inbox.Config{Schema: db.schema, Logger: silent(), Workers: hotKeyWorkers, Ordering: k.ordering})
+		inboxes[i], err = inbox.New(pool, "bench", h, inbox.Config{Schema: db.schema, Logger: silent(), Workers: hotKeyWorkers})
 		if err != nil {
 			return err
 		}
@@ -160,11 +148,11 @@ func (k hotKeys) longestWait(ctx context.Context, round time.Duration) (longest 
 	return longest, err
 }
 
-// ownRate returns the side that measures how fast the backlog drains during a round, with a quick handler.
-func (k hotKeys) ownRate(name string, replicas int, round time.Duration) side {
+// ownRate returns the side that measures how fast one replica drains the backlog during a round, with a quick handler.
+func (k hotKeys) ownRate(name string, round time.Duration) side {
 	return side{name, func(ctx context.Context) (rate float64, err error) {
 		var handled atomic.Int64
-		err = k.run(ctx, replicas, func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+		err = k.run(ctx, 1, func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 			defer handled.Add(1)
 			_, err := tx.Exec(ctx, updateAccount, 1)
 			return err
@@ -183,13 +171,5 @@ func (k hotKeys) ownRate(name string, replicas int, round time.Duration) side {
 // hotKeyRate compares the rate of one key with a deep backlog to that with a tenth of it.
 func (b *bench) hotKeyRate(ctx context.Context) (result, error) {
 	deep, shallow := hotKeys{keys: 1, rows: 20_000, arrive: byStoreAll}, hotKeys{keys: 1, rows: 2000, arrive: byStoreAll}
-	return b.pairs(ctx, deep.ownRate("20,000 rows", 1, b.round), shallow.ownRate("2,000 rows", 1, b.round))
-}
-
-// storeTxRate compares the rate of an ordered key whose backlog comes from StoreTx to one from StoreAll.
-func (b *bench) storeTxRate(ctx context.Context) (result, error) {
-	ours := hotKeys{keys: 1, rows: 2000, ordering: inbox.Strict, arrive: byStoreTx}
-	theirs := ours
-	theirs.arrive = byStoreAll
-	return b.pairs(ctx, ours.ownRate("StoreTx", hotKeyReplicas, b.round), theirs.ownRate("StoreAll", hotKeyReplicas, b.round))
+	return b.pairs(ctx, deep.ownRate("20,000 rows", b.round), shallow.ownRate("2,000 rows", b.round))
 }

@@ -34,14 +34,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (err erro
 		switch args[0] {
 		case consumeArgument:
 			return consumeAsChild(ctx, stdout)
-		case relayArgument:
-			return relayAsChild(ctx, stdout)
 		case replicaArgument:
 			return replicaAsChild(ctx, stdout)
 		case roundsArgument:
 			return roundsAsChild(ctx, args[1:], stdout, stderr)
-		case callArgument:
-			return callAsChild(ctx, stdout, stderr)
 		case spinArgument:
 			return spinAsChild(ctx)
 		case workArgument:
@@ -83,7 +79,6 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	flags.IntVar(&b.waiting, "waiting", 1_000_000, "messages that wait in the topic in run.rss_mb, in the inbox in inbox.rss_mb and inbox.due_p99_ms, and as timers in timers.*")
 	flags.IntVar(&b.passed, "passed", 1_000_000, "messages that have passed the inbox in stored.held_snapshot")
 	flags.IntVar(&b.events, "events", 0, "events in the backlog of relay.*; the Kafka benchmarks use half as many, cdc.vs_polling a quarter (default 400000, with -old 100000)")
-	flags.IntVar(&b.pending, "pending", 5_000_000, "events that wait in relay.rss_mb, and that are purged in purge.writers_p99")
 	flags.IntVar(&b.handled, "handled", 10_000_000, "earlier records in growth.*")
 	flags.IntVar(&b.sized, "sized", 100_000, "rows in size.*")
 	flags.IntVar(&b.letters, "letters", 5_000_000, "dead letters in dlq.*_ms; twice as many messages are handled")
@@ -107,8 +102,8 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read -run: %w", err)
 	}
-	if b.rounds < 1 || b.round < 100*time.Millisecond || min(b.messages, b.rows, b.waiting, b.passed, b.handled, b.sized) < workers || min(b.events, b.pending, b.letters) < fewestEvents {
-		return nil, fmt.Errorf("-rounds must be at least 1, -for at least 100ms, -messages, -rows, -waiting, -passed, -handled and -sized at least %d, -letters, -events and -pending at least %d", workers, fewestEvents)
+	if b.rounds < 1 || b.round < 100*time.Millisecond || min(b.messages, b.rows, b.waiting, b.passed, b.handled, b.sized) < workers || min(b.events, b.letters) < fewestEvents {
+		return nil, fmt.Errorf("-rounds must be at least 1, -for at least 100ms, -messages, -rows, -waiting, -passed, -handled and -sized at least %d, -letters and -events at least %d", workers, fewestEvents)
 	}
 	if b.tenants < 1 {
 		return nil, errors.New("-tenants must be at least 1")

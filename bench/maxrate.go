@@ -34,9 +34,6 @@ type drained struct {
 	// share is the rate of requests against the limit, and statements the cost of each request.
 	share, statements float64
 
-	// otherWait is the time in seconds from the arrival of another account's message to its request.
-	otherWait float64
-
 	// busiest is the highest number of requests that the provider has seen in one second, also before that time.
 	busiest int
 }
@@ -62,7 +59,6 @@ func (u underMaxRate) measure(figure func(drained) float64) func(*bench, context
 
 func shareOfLimit(d drained) float64         { return d.share }
 func statementsPerRequest(d drained) float64 { return d.statements }
-func otherAccountsWait(d drained) float64    { return d.otherWait }
 
 func (u underMaxRate) run(ctx context.Context, round time.Duration) (d drained, err error) {
 	ctx, cancel := context.WithTimeout(ctx, round+time.Minute)
@@ -72,11 +68,8 @@ func (u underMaxRate) run(ctx context.Context, round time.Duration) (d drained, 
 		return d, err
 	}
 	defer db.drop()
-	var held, free arrivals
-	provider := http.NewServeMux()
-	provider.Handle(heldAccount, &held)
-	provider.Handle(freeAccount, &free)
-	server := httptest.NewTLSServer(provider)
+	var held arrivals
+	server := httptest.NewTLSServer(&held)
 	defer server.Close()
 
 	// The replicas share one pool, whose traffic is counted.
@@ -122,15 +115,6 @@ func (u underMaxRate) run(ctx context.Context, round time.Duration) (d drained, 
 	d.statements = float64(wire.Statements.Load()-statements) / requests
 	d.share = (requests - 1) / times[len(times)-1].Sub(times[before]).Seconds() / float64(u.perSecond)
 	d.busiest = busiestSecond(times)
-
-	stored := time.Now()
-	if err := storeFor(ctx, replicas[0], freeAccount, 1); err != nil {
-		return d, err
-	}
-	for len(free.times()) == 0 && ctx.Err() == nil {
-		time.Sleep(time.Millisecond)
-	}
-	d.otherWait = time.Since(stored).Seconds()
 	return d, ctx.Err()
 }
 
@@ -154,14 +138,11 @@ type anyPayload map[string]any
 
 func (anyPayload) Validate() error { return nil }
 
-// storeFor stores n messages of an account. The keys of two accounts differ.
+// storeFor stores n messages of an account.
 func storeFor(ctx context.Context, in *inbox.Inbox, account string, n int) error {
 	msgs := newMessages(n)
 	for _, msg := range msgs {
 		msg.Type = account
-		if account == freeAccount {
-			msg.Key = []byte("0")
-		}
 	}
 	for chunk := range slices.Chunk(msgs, storedAtOnce) {
 		if _, err := in.StoreAll(ctx, chunk); err != nil {

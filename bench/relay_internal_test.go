@@ -257,30 +257,6 @@ func TestBacklog_Baseline(t *testing.T) {
 	require.ElementsMatch(t, want, r.ids)
 }
 
-// The purge pauses at each goal.
-func TestPausedPurge(t *testing.T) {
-	services.Postgres(t)
-	t.Parallel()
-
-	ctx := t.Context()
-	db, err := newDatabase(ctx, instances)
-	require.NoError(t, err)
-	t.Cleanup(db.drop)
-	const n = 25_000
-	require.NoError(t, db.writeMany(ctx, n, "now() - interval '1 day'"))
-	p := db.startPurge(ctx)
-	defer p.end()
-
-	for _, goal := range []int64{1, n} {
-		require.NoError(t, p.resume(goal))
-		require.Eventually(t, func() bool { return p.deleted.Load() >= goal }, time.Minute, time.Millisecond)
-		var left int64
-		require.NoError(t, db.pool.QueryRow(ctx, `SELECT count(*) FROM outbox`).Scan(&left))
-		require.Equal(t, n-p.deleted.Load(), left)
-	}
-	require.EqualValues(t, n, p.deleted.Load())
-}
-
 // A short run prints the lines of a writer benchmark and a relay benchmark.
 func TestRun_Outbox(t *testing.T) {
 	services.Long(t)

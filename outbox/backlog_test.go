@@ -86,8 +86,7 @@ func (p *tally) requireAll(t *testing.T, n int) {
 
 // A relay that loads its whole backlog before publishing runs out of
 // memory (modulith#1148). This relay starts immediately and keeps few of
-// 200,000 events of 2 KB in memory. `make bench` measures a process with
-// 5,000,000 events (relay.rss_mb).
+// 200,000 events of 2 KB in memory.
 func TestRelay_LargeBacklog(t *testing.T) {
 	// Not parallel: the test measures the heap.
 	services.Long(t)

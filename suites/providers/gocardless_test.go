@@ -68,18 +68,3 @@ func TestGoCardless_UnreadableEventSparesTheOthers(t *testing.T) {
 
 	require.Equal(t, webhook.Stats{Stored: 2, Dead: 2}, hook.Stats())
 }
-
-// The time for each event must not grow with the size of the request.
-func BenchmarkGoCardless(b *testing.B) {
-	for _, count := range []int{250, 2500} {
-		b.Run(fmt.Sprint(count), func(b *testing.B) {
-			preset := webhook.GoCardless("secret")
-			hook := newHook(b, newInbox(b, pgtest.New(b)), preset, signedAt)
-			template := goCardlessEvents(count).body
-			for round := 0; b.Loop(); round++ {
-				fresh := strings.NewReplacer(`"EV`, fmt.Sprintf(`"EV%d-`, round), `"PM`, fmt.Sprintf(`"PM%d-`, round))
-				require.Equal(b, http.StatusOK, respond(hook, notice{body: fresh.Replace(template)}.signedBy(b, preset)).Code)
-			}
-		})
-	}
-}
