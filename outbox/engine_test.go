@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 
 	"github.com/semel-go/semel/internal/commitlog"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
-	"github.com/semel-go/semel/internal/testkit/runpattern"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/outbox/replication"
@@ -29,21 +29,23 @@ func TestEngine_Conformance(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 	server := pgserver.New(t, "max_replication_slots = 100\nmax_wal_senders = 100\nmax_connections = 500")
-	const (
-		sample = `^Test(Relay_(LateCommit|TwoRelaysKeepOrder|FailureHoldsItsAggregate|Quarantine|Outage|ContinueKeepsOrder|DoneDelete)|Destination_Race)$`
-		all    = `^Test(Relay|Decisions_|Functions_KeepOrder|Purge_WhileRelaysWork|Destination_(Race|Typo))`
-
-		// These tests wait for a particular read of the table.
-		ofPolling = `^TestRelay_(CommitBehindARead)$`
-	)
-	pattern := services.Size(sample, all)
+	sample := []string{
+		`Relay_LateCommit\b`, `Relay_TwoRelaysKeepOrder\b`, `Relay_FailureHoldsItsAggregate\b`, `Relay_Quarantine\b`,
+		`Relay_Outage\b`, `Relay_ContinueKeepsOrder\b`, `Relay_DoneDelete\b`, `Destination_Race\b`,
+	}
+	all := []string{`Relay`, `Decisions_`, `Functions_KeepOrder`, `Purge_WhileRelaysWork`, `Destination_Race`, `Destination_Typo`}
+	names := services.Size(sample, all)
+	pattern := "^Test(" + strings.Join(names, "|") + ")"
+	const ofPolling = `^TestRelay_(CommitBehindARead)$` // these tests wait for a particular read of the table
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.parallel=4", "-test.run="+pattern, "-test.skip="+ofPolling)
 	child.Env = append(os.Environ(), engineVariable+"=1", services.PostgresVariable+"="+server.URL())
 
 	out, err := child.CombinedOutput()
 
 	require.NoError(t, err, "%s", out)
-	require.NoError(t, runpattern.Check(pattern, string(out)))
+	for _, name := range names {
+		require.Regexp(t, "(?m)^--- PASS: Test"+name, string(out), "a test was renamed or skipped")
+	}
 	fromLog := 0
 	for _, match := range regexp.MustCompile(`events from the log: (\d+)`).FindAllSubmatch(out, -1) {
 		n, err := strconv.Atoi(string(match[1]))

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds Debezium's embedded engine for make test-debezium, and prints its class
+# Builds Debezium's embedded engine for the stage test-debezium of CI, and prints its class
 # path. The jars come from Maven, once, into the ignored folder .services.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -3,7 +3,7 @@
 #
 #   scripts/modules.sh list GROUP...             prints their folders, one on each line
 #   scripts/modules.sh lint FOLDER...            lints these folders, and checks the go.mod of their modules
-#   scripts/modules.sh test MODULE PKG FLAG...   tests packages of a module, with its script and its flags
+#   scripts/modules.sh run FOLDER COMMAND...     runs a command of tests there, with its module's script and flags
 #   scripts/modules.sh check                     compares the list with the tree, go.work and the root's versions
 #   scripts/modules.sh require VERSION           lets the dependents require this version of the library
 #
@@ -74,8 +74,9 @@ lint() {
 	trap 'rm -rf "$work"' EXIT
 
 	# The linter caches findings with their absolute paths, and reads nolint comments from those files.
-	# A cache shared with another checkout reports false findings once that checkout changes or is deleted.
-	export GOLANGCI_LINT_CACHE=${GOLANGCI_LINT_CACHE:-$root/bin/lint-cache}
+	# A cache shared with another checkout would report false findings once that checkout changes. So each
+	# path has its own cache, which also serves a fresh clone at that path.
+	export GOLANGCI_LINT_CACHE=${GOLANGCI_LINT_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/semel/lint$root}
 	for folder in "$@"; do
 		row=$(row_of "$folder")
 		read -r module kind _ <<<"$row"
@@ -86,16 +87,14 @@ lint() {
 	return "$status"
 }
 
-# run_tests puts the caller's flags last, so that they override those of the list.
-run_tests() {
-	local row module script flags command=("$root/scripts/gotest.sh" "$2")
+run() {
+	local row module script flags command=("${@:2}")
 	row=$(row_of "$1")
 	read -r module _ script flags <<<"$row"
 	[ "${script:--}" = - ] || command=("$root/scripts/$script" "${command[@]}")
 	cd "$1"
-	shift 2
 	# shellcheck disable=SC2086 # the flags are several words
-	exec "${command[@]}" $flags "$@"
+	exec "${command[@]}" $flags
 }
 
 check() {
@@ -122,7 +121,6 @@ require() {
 }
 
 case ${1:-} in
-list | lint | check | require) "$@" ;;
-test) run_tests "${@:2}" ;;
+list | lint | run | check | require) "$@" ;;
 *) sed -n '2,11s/^# \{0,1\}//p' scripts/modules.sh >&2 && exit 2 ;;
 esac

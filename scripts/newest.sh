@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the quick tests with the newest dependencies, in a temporary copy of the working tree.
 # go.mod names only the minimum versions, and a user's program may select any later one.
-# The variables PKG and RUN narrow the tests, as for make test.
+# The variables DIR and RUN narrow the tests, as for make test.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export GOWORK=off

@@ -167,7 +167,7 @@ check_requirements() {
 	done
 }
 
-# check_afterwards checks that development can go on: with make test-install, and with the recipe of RELEASING.md.
+# check_afterwards checks that development can go on: with scripts/install.sh, and with the recipe of RELEASING.md.
 check_afterwards() {
 	local ours theirs
 	check_requirements "$version"

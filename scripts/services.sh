@@ -106,7 +106,7 @@ where() {
 
 # write_env replaces .services/env atomically, for concurrent readers.
 # Each address also gets the name that the command and the examples read, such as DATABASE_URL.
-# SEMEL_SERVICES=required runs the slow tests too, and fails a test that lacks a service.
+# SEMEL_SERVICES=required fails a test that lacks a service, instead of skipping it.
 # SEMEL_SERVICES_GIVEN lets a test skip if a program is missing on this machine.
 # SEMEL_TEST_SHELF lets tests leave their emptied schemas for later ones.
 write_env() {

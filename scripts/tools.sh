@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Installs the named tools into the ignored folder bin, once per version. The
-# default is the tools of "make lint" and "make test-full".
+# Installs the named tools into the ignored folder bin, once per version.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -29,11 +28,9 @@ large_tool() {
 	tool "$@"
 }
 
-[ $# -gt 0 ] || set -- golangci-lint gotestsum
 for name in "$@"; do
 	case $name in
 	golangci-lint) large_tool golangci-lint v2.12.2 github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
-	gotestsum) tool gotestsum v1.13.0 gotest.tools/gotestsum ;;
 	actionlint) large_tool actionlint v1.7.12 github.com/rhysd/actionlint/cmd/actionlint ;;
 	govulncheck) tool govulncheck v1.10.0 golang.org/x/vuln/cmd/govulncheck ;;
 	apidiff) tool apidiff v0.0.0-20261211212107-2c960c75c82f golang.org/x/exp/cmd/apidiff ;;

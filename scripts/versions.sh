@@ -21,11 +21,7 @@ repeating='^Test(Codec|Copies|Gate|IDs|MissingID|Retry|RetryOf|Room|Route|Run|To
 repeating+='|^Test(Dependency_[^R]|Stalled_[^H])' # the remaining ones have statements of their own
 repeating+='|^TestRelay_(Backlog|Bad|Codec|ComeAndGo|Damaged|Endpoint|Key|Large|Limited|Long|Many|MoreThan|OneType|Outage|Partial|Retry|Slow)'
 skip=
-if [ "${1:-}" = sql ]; then
-	skip=$repeating
-else
-	packages+=(./suites/inboxmodel)
-fi
+[ "${1:-}" != sql ] || skip=$repeating
 
 root=$PWD
 scripts=$root/scripts/services
@@ -64,6 +60,12 @@ fetch() {
 
 postgres_bin() { echo "$(readlink -f "$state/binaries")/bin"; }
 
+run_tests() {
+	local flags=(-vet=off -count=1 -timeout 20m -parallel 4)
+	GOWORK=off go test "${flags[@]}" -skip "$skip" "${packages[@]}" || return
+	[ -n "$skip" ] || GOWORK=off go -C suites test "${flags[@]}" ./inboxmodel
+}
+
 # test_on runs the tests on release $1 and prints one line about it.
 test_on() {
 	local began=$SECONDS
@@ -75,8 +77,8 @@ test_on() {
 		! alive postgres || postgres_stop # left over from a killed run
 		postgres_start -c fsync=off -c full_page_writes=off # the data is temporary
 	)
-	if SEMEL_TEST_DATABASE_URL=$(cat "$state/postgres/url") SEMEL_TEST_POSTGRES_BIN=$(postgres_bin) SEMEL_SERVICES=required SEMEL_TEST_SHELF=1 GOWORK=off \
-		scripts/gotest.sh "${packages[*]}" -count=1 -timeout 20m -parallel 4 -skip "$skip" >"$state/test.out" 2>&1; then
+	if SEMEL_TEST_DATABASE_URL=$(cat "$state/postgres/url") SEMEL_TEST_POSTGRES_BIN=$(postgres_bin) SEMEL_SERVICES=required SEMEL_TEST_SHELF=1 \
+		SEMEL_TESTS=slow run_tests >"$state/test.out" 2>&1; then
 		say "$1" "passed: ${packages[*]#./} ($((SECONDS - began)) s)"
 	else
 		cat "$state/test.out" >&2
@@ -111,7 +113,7 @@ if [[ ${1:-} == @(fetch|bin) ]]; then
 	done
 	exit
 fi
-(umask 022 && scripts/pgbouncer.sh && scripts/psycopg.sh && scripts/tools.sh gotestsum)
+(umask 022 && scripts/pgbouncer.sh && scripts/psycopg.sh)
 
 # test_in_subshell runs test_on with its own traps.
 test_in_subshell() (

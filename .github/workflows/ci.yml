@@ -39,7 +39,7 @@ jobs:
         shell: bash
         run: |
           case $GITHUB_EVENT_NAME in
-          push | pull_request) stages=$(.ci/run list gate extra) ;;
+          push | pull_request) stages=$(.ci/run list required extra) ;;
           *) stages=$(.ci/run list all) ;;
           esac
           echo "stages=$(jq -Rnc '[inputs]' <<<"$stages")" >>"$GITHUB_OUTPUT"
@@ -56,7 +56,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          # The stages test-upgrades and test-install need the history and the tags.
+          # The tests of upgrades and of the installation need the history and the tags.
           fetch-depth: 0
           persist-credentials: false
 

@@ -32,7 +32,7 @@ func variable(t *testing.T, name string) string {
 	t.Helper()
 	value := os.Getenv(name)
 	if value == "" {
-		t.Skipf("SKIPPED, PROVES NOTHING: %s is not set: see suites/citus", name)
+		t.Skipf("%s is not set: see suites/citus", name)
 	}
 	return value
 }

@@ -2,5 +2,5 @@
 //
 // The troubled party always has more messages than any window, batch or queue on their way. Healthy
 // work follows in two waves: directly behind that backlog, and after the trouble has lasted for a while.
-// The short form shrinks the limits. With SEMEL_TEST_ALL=1 they have their defaults.
+// The short form shrinks the limits. With SEMEL_TESTS=long they have their defaults.
 package isolation

@@ -49,8 +49,8 @@ func TestRandom_FreshSeeds(t *testing.T) {
 			t.Cleanup(func() {
 				if t.Failed() {
 					t.Logf("seed %d failed. It does not fix the scheduling, so repeat it several times:\n"+
-						"%s=1 %s=%[1]d %[4]s=1 go test -v -count=5 -run FreshSeeds ./suites/linemodel",
-						seed, services.AllVariable, seedVariable, seedsVariable)
+						"%s=long %s=%[1]d %[4]s=1 go test -v -count=5 -run FreshSeeds ./suites/linemodel",
+						seed, services.TestsVariable, seedVariable, seedsVariable)
 				}
 			})
 			h := draw(seed)

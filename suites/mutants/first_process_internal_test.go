@@ -13,17 +13,18 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// replaceOnce is a script for "go test -exec". The first time, it runs another binary than the given one.
+// replaceOnce is a script for "go test -exec". The first time that it is called in a package's folder,
+// it runs another binary than the given one.
 const replaceOnce = `#!/bin/sh
-if mkdir "$0.used" 2>/dev/null; then
+if [ . -ef %q ] && mkdir "$0.used" 2>/dev/null; then
 	shift
 	exec %q "$@"
 fi
 exec "$@"
 `
 
-// A rare race shows in one process, and not in the next. The test script once ran a failed
-// test again, and so it passed with 241 of 300 messages out of order.
+// A rare race shows in one process, and not in the next. A runner that repeated a failed
+// test once passed with 241 of 300 messages out of order.
 func TestMutantInTheFirstProcess(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -39,9 +40,9 @@ func TestMutantInTheFirstProcess(t *testing.T) {
 			mutated, err := b.binary(t.Context(), first.pkg, m)
 			require.NoError(t, err)
 			script := filepath.Join(t.TempDir(), "exec.sh")
-			require.NoError(t, os.WriteFile(script, fmt.Appendf(nil, replaceOnce, mutated), 0o700))
+			require.NoError(t, os.WriteFile(script, fmt.Appendf(nil, replaceOnce, filepath.Join(root, first.pkg), mutated), 0o700))
 			runTests := func() (string, error) {
-				cmd := exec.CommandContext(t.Context(), "scripts/gotest.sh", first.pkg, "-count=1", "-exec="+script, "-run=^"+first.test+"$")
+				cmd := exec.CommandContext(t.Context(), "make", "test", "DIR="+first.pkg, "RUN=^"+first.test+"$$", "FLAGS=-count=1 -exec="+script)
 				cmd.Dir = root
 				out, err := cmd.CombinedOutput()
 				return string(out), err

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/semel-go/semel/internal/testkit/runpattern"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -128,15 +127,15 @@ func (p proof) run(ctx context.Context, tests *builder, m mutant, env []string) 
 	pattern := "^" + strings.ReplaceAll(p.test, "/", "$/^") + "$"
 	cmd := exec.CommandContext(ctx, binary, "-test.v", "-test.failfast", "-test.timeout=3m", "-test.run="+pattern)
 	cmd.Dir = filepath.Join(tests.root, p.pkg)
-	cmd.Env = append(cmd.Environ(), "SEMEL_SERVICES=required", services.AllVariable+"=1")
+	cmd.Env = append(cmd.Environ(), "SEMEL_SERVICES=required", services.TestsVariable+"=long")
 	cmd.Env = append(cmd.Env, services.BatchVariable+"="+strconv.Itoa(max(services.MaxBatch(), 1))) // one size for each run
 	cmd.Env = append(cmd.Env, p.env...)
 	cmd.Env = append(cmd.Env, env...)
 	var b bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &b, &b
 	err = cmd.Run()
-	if err == nil {
-		err = runpattern.Check(pattern, b.String())
+	if err == nil && !regexp.MustCompile(`--- PASS: `+p.test+` `).Match(b.Bytes()) {
+		err = fmt.Errorf("%s did not run: it was renamed or skipped", p.test)
 	}
 	return b.String(), err
 }

@@ -26,7 +26,7 @@ func TestMutant(t *testing.T) {
 	withMutant, err := overlay.Flag(t.Context(), name, t.TempDir())
 	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), "go", "test", withMutant, "-vet=off", "-count=1", "-timeout=0", "-run=^TestRandom_FreshSeeds$", ".")
-	cmd.Env = append(cmd.Environ(), services.AllVariable+"=1")
+	cmd.Env = append(cmd.Environ(), services.TestsVariable+"=long")
 
 	out, err := cmd.CombinedOutput()
 

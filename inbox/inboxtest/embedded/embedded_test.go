@@ -124,6 +124,6 @@ func installedPrograms(t *testing.T) string {
 	if inCI || startsServices {
 		t.Fatal("services are required, but " + missing)
 	}
-	t.Skip("SKIPPED, PROVES NOTHING: " + missing)
+	t.Skip(missing)
 	return ""
 }

@@ -23,7 +23,7 @@ func MountDisk(tb testing.TB) *Disk {
 	require.NoError(tb, err)
 	tb.Cleanup(func() { require.NoError(tb, os.Remove(dir)) })
 	if out, err := exec.CommandContext(tb.Context(), "mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", dir).CombinedOutput(); err != nil {
-		tb.Skipf("SKIPPED, PROVES NOTHING: a full disk needs the right to mount a tmpfs: %v: %s", err, out)
+		tb.Skipf("a full disk needs the right to mount a tmpfs: %v: %s", err, out)
 	}
 	tb.Cleanup(func() { require.NoError(tb, exec.CommandContext(context.Background(), "umount", "-l", dir).Run()) })
 	return &Disk{dir: dir}

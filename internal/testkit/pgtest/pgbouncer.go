@@ -92,7 +92,7 @@ max_client_conn = 200
 	if canKeepPrepared(tb, bin) {
 		ini += fmt.Sprintf("max_prepared_statements = %d\n", maxPrepared)
 	} else if maxPrepared > 0 {
-		tb.Skipf("SKIPPED, PROVES NOTHING: %s is older than 1.21 and cannot keep prepared statements: put a newer one first in PATH", bin)
+		tb.Skipf("%s is older than 1.21 and cannot keep prepared statements: put a newer one first in PATH", bin)
 	}
 	users := fmt.Sprintf("\"%s\" \"%s\"\n", escapeQuotes(server.User), escapeQuotes(server.Password))
 	args := []string{filepath.Join(dir, "ini")}

@@ -1,7 +1,7 @@
 // Package release builds programs against the last release of Semel, for the tests that
 // run old processes beside new ones. It takes the release's files from the git history.
 //
-// The name of such a test begins with TestUpgrade_, which is how "make test-upgrades" finds it.
+// By convention, the name of such a test begins with TestUpgrade_.
 package release
 
 import (
@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -25,13 +24,10 @@ type Commit string
 // Last is the last release. A rolling deploy is supported from no other.
 const Last Commit = "43819f19f9be7adec0daaee7f524f13fd37a8d36"
 
-const testPrefix = "TestUpgrade_"
-
 // Build compiles the Go file source against the release, and returns the program's path.
 // It is safe for concurrent use.
 //
-// It skips the test unless -run names it, so the other targets do not repeat it. If the
-// history lacks the release, it skips the test too, but fails it in CI.
+// It marks the test as slow. If the history lacks the release, it skips the test, but fails it in CI.
 func (c Commit) Build(tb testing.TB, source string) string {
 	tb.Helper()
 	return c.BuildIn(tb, ".", source)
@@ -40,12 +36,7 @@ func (c Commit) Build(tb testing.TB, source string) string {
 // BuildIn is [Commit.Build] for another module of the release, such as transports/sqs.
 func (c Commit) BuildIn(tb testing.TB, module, source string) string {
 	tb.Helper()
-	if !strings.HasPrefix(tb.Name(), testPrefix) {
-		tb.Fatalf("no target would run this test: begin its name with %s", testPrefix)
-	}
-	if !services.Named() {
-		tb.Skipf("it builds an old release: use -run '^%s$', or 'make test-upgrades'", tb.Name())
-	}
+	services.Slow(tb)
 	root, err := services.Root()
 	require.NoError(tb, err)
 	if err := run(tb.Context(), root, "git", "cat-file", "-e", string(c)+"^{commit}"); err != nil {

@@ -28,7 +28,7 @@ func TestBuild_WithoutHistory(t *testing.T) {
 
 	for ci, want := range map[string]string{"false": "--- SKIP", "true": "--- FAIL"} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=TestUpgrade_")
-		cmd.Env = append(cmd.Environ(), "CI="+ci, "GIT_DIR="+t.TempDir())
+		cmd.Env = append(cmd.Environ(), "CI="+ci, "SEMEL_TESTS=slow", "SEMEL_SERVICES=required", "GIT_DIR="+t.TempDir())
 
 		out, _ := cmd.CombinedOutput() // the output has the verdict
 

@@ -34,7 +34,7 @@ func Run(m interface{ Run() int }) int {
 
 func limitParallel() error {
 	flag.Parse() // a later Parse would overwrite the flag
-	parallel, err := strconv.Atoi(flagValue("test.parallel"))
+	parallel, err := strconv.Atoi(flag.Lookup("test.parallel").Value.String())
 	if err != nil {
 		return err
 	}

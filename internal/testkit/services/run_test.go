@@ -31,17 +31,18 @@ func TestRun(t *testing.T) {
 		wantPassed, wantOutput string
 		wantFailed             bool
 	}{
-		{name: "Plain", wantPassed: "TestPure TestDatabase Example", wantOutput: "a slow test: use -run '^TestSlow$'"},
-		{name: "PatternForAll", args: "-run . -skip Database|Example", env: noPostgres, wantPassed: "TestPure"},
-		{name: "Named", args: "-run ^(TestPure|TestSlow|TestLong)$", wantPassed: "TestPure TestSlow", wantOutput: "SEMEL_TEST_ALL=1"},
+		{name: "Plain", wantPassed: "TestPure TestDatabase Example", wantOutput: "a slow test: set SEMEL_TESTS=slow"},
+		{name: "Named", args: "-run ^(TestPure|TestSlow|TestLong)$", env: noPostgres, wantPassed: "TestPure"},
 		{name: "GivenDatabase", env: "SEMEL_TEST_DATABASE_URL=postgres://given", wantPassed: "TestPure TestDatabase Example"},
 		{name: "ContributorsServers", env: contributors, wantPassed: "TestPure TestDatabase Example", wantOutput: "server 127.0.0.1:"},
-		{name: "FullRun", args: withoutServer, env: "SEMEL_SERVICES=required", wantPassed: "TestPure TestSlow"},
-		{name: "LongRun", args: withoutServer, env: "SEMEL_TEST_ALL=1", wantPassed: "TestPure TestSlow TestLong"},
+		{name: "SlowRun", args: withoutServer, env: "SEMEL_TESTS=slow", wantPassed: "TestPure TestSlow", wantOutput: "SEMEL_TESTS=long"},
+		{name: "LongRun", args: withoutServer, env: "SEMEL_TESTS=long", wantPassed: "TestPure TestSlow TestLong"},
+		{name: "Typo", args: "-run TestSlow", env: "SEMEL_TESTS=1", wantOutput: "use quick, slow or long", wantFailed: true},
 		{name: "ManyCores", args: "-run TestPure -parallel 64", wantPassed: "TestPure", wantOutput: "parallel 4\n"},
 		{name: "NoPostgres", env: noPostgres, wantPassed: "TestPure", wantOutput: "set SEMEL_TEST_DATABASE_URL", wantFailed: true},
-		{name: "CI", env: "CI=true", wantPassed: "TestPure TestSlow", wantOutput: "SEMEL_TEST_DATABASE_URL is not set", wantFailed: true},
-		{name: "Killed", args: "-run TestKilled", wantOutput: "server 127.0.0.1:", wantFailed: true},
+		{name: "CI", env: "CI=true", wantPassed: "TestPure TestDatabase Example"},
+		{name: "Required", env: "SEMEL_SERVICES=required", wantPassed: "TestPure", wantOutput: "SEMEL_TEST_DATABASE_URL is not set", wantFailed: true},
+		{name: "Killed", args: "-run TestKilled", env: "SEMEL_TESTS=slow", wantOutput: "server 127.0.0.1:", wantFailed: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) { // one after another, so that they share compiled packages
@@ -69,7 +70,7 @@ func TestRun_Cache(t *testing.T) {
 	require.Contains(t, output(""), "PASS: TestPure")
 	require.Contains(t, output(""), "(cached)")
 
-	require.Contains(t, output("CI=true"), "PASS: TestSlow")
+	require.Contains(t, output("SEMEL_TESTS=slow"), "PASS: TestSlow")
 }
 
 // testShop runs the tests of testdata/shop without the variables of the services. Spaces
@@ -77,7 +78,7 @@ func TestRun_Cache(t *testing.T) {
 func testShop(t *testing.T, args, env string) (string, error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", strings.Fields("test ./testdata/shop -v "+args)...)
-	unset := strings.Fields("SEMEL_TEST_DATABASE_URL= SEMEL_TEST_KAFKA_BROKERS= SEMEL_TEST_AMQP_URL= CI= SEMEL_SERVICES= SEMEL_TEST_ALL= GOWORK=off")
+	unset := strings.Fields("SEMEL_TEST_DATABASE_URL= SEMEL_TEST_KAFKA_BROKERS= SEMEL_TEST_AMQP_URL= CI= SEMEL_SERVICES= SEMEL_TESTS= GOWORK=off")
 	cmd.Env = slices.Concat(cmd.Environ(), unset, strings.Fields(env))
 	out, err := cmd.CombinedOutput()
 	return string(out), err

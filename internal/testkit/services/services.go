@@ -4,8 +4,8 @@
 //
 // Without its variable, PostgreSQL is started for this process when a test first asks
 // for it, and so is a Kafka in memory. A test that lacks RabbitMQ or a program is
-// skipped, and scripts/gotest.sh lists the reasons after a run. If CI or
-// SEMEL_SERVICES=required is set, nothing is started and such tests fail.
+// skipped, and the make targets list the reasons after a run. With SEMEL_SERVICES=required,
+// as in .services/env, nothing is started and such tests fail.
 //
 // Every test runs by default. [Slow] and [Long] mark the exceptions.
 package services
@@ -40,11 +40,8 @@ const ShelfVariable = "SEMEL_TEST_SHELF"
 // fakeKafkaVariable is "1" if SEMEL_TEST_KAFKA_BROKERS names the Kafka in memory.
 const fakeKafkaVariable = "SEMEL_TEST_KFAKE"
 
-// The variables that turn a missing service into a failure.
-const (
-	requiredVariable = "SEMEL_SERVICES"
-	ciVariable       = "CI"
-)
+// requiredVariable is "required" if a missing service is a failure.
+const requiredVariable = "SEMEL_SERVICES"
 
 // IsGiven reports whether a variable names a server.
 func IsGiven(variable string) bool { return strings.TrimSpace(os.Getenv(variable)) != "" }
@@ -146,17 +143,17 @@ func Missing(tb testing.TB, what string) {
 	if required() {
 		tb.Fatalf("services are required, but %s", what)
 	}
-	tb.Skipf("SKIPPED, PROVES NOTHING: %s", what)
+	tb.Skipf("%s", what)
 }
 
 // Unsuitable skips a test that cannot run on a contributor's own server, even if
-// services are required. In CI it fails the test, as [Missing] does.
+// services are required. In CI it is [Missing], because all tests must run there.
 func Unsuitable(tb testing.TB, what string) {
 	tb.Helper()
 	if inCI() {
 		Missing(tb, what)
 	}
-	tb.Skipf("SKIPPED, PROVES NOTHING: %s", what)
+	tb.Skipf("%s", what)
 }
 
 // NotInstalled ends a test that lacks a program on this machine. Given services
@@ -173,16 +170,16 @@ func NotInstalled(tb testing.TB, what string) {
 func Linux(tb testing.TB, purpose string) {
 	tb.Helper()
 	if runtime.GOOS != "linux" {
-		tb.Skipf("SKIPPED, PROVES NOTHING: this test needs Linux to %s", purpose)
+		tb.Skipf("this test needs Linux to %s", purpose)
 	}
 }
 
 // required reports whether a missing service is a failure.
-func required() bool { return os.Getenv(requiredVariable) == "required" || inCI() }
+func required() bool { return os.Getenv(requiredVariable) == "required" }
 
 // inCI reports whether the variable CI has a value other than "false".
 func inCI() bool {
-	ci := os.Getenv(ciVariable)
+	ci := os.Getenv("CI")
 	return ci != "" && ci != "false"
 }
 

@@ -47,8 +47,7 @@ func TestRabbitMQ_Unset(t *testing.T) { // changes the environment: not parallel
 		wantFailed         bool
 	}{
 		{name: "Laptop"},
-		{name: "CI", ci: "true", wantFailed: true},
-		{name: "CISwitchedOff", ci: "false"},
+		{name: "CI", ci: "true"},
 		{name: "Required", required: "required", wantFailed: true},
 	}
 	for _, tt := range tests {
@@ -77,6 +76,7 @@ func TestNotInstalled(t *testing.T) { // changes the environment: not parallel
 	}{
 		{name: "StartedServices", wantFailed: true},
 		{name: "GivenServices", given: "1"},
+		{name: "CISwitchedOff", given: "1", ci: "false"},
 		{name: "GivenServicesInCI", given: "1", ci: "true", wantFailed: true},
 	}
 	for _, tt := range tests {

@@ -1,52 +1,55 @@
 package services
 
 import (
-	"flag"
+	"fmt"
 	"os"
 	"testing"
-
-	"github.com/semel-go/semel/internal/testkit/runpattern"
 )
 
-// Slow marks a test that takes more than about half a second, depends on timing, or needs
-// an installed program. A plain "go test" and "make test" skip it. It runs if it is [Named],
-// and wherever services are required, as in the other targets.
+// TestsVariable selects the tests that run. By default only the quick tests do. The value "slow"
+// adds the slow tests, and "long" adds both the slow and the long tests.
+const TestsVariable = "SEMEL_TESTS"
+
+// The values of [TestsVariable].
+const (
+	quickTests = "quick"
+	slowTests  = "slow"
+	longTests  = "long"
+)
+
+// selectedTests returns the value of [TestsVariable]. It panics on an unknown value, because a
+// typo would otherwise skip tests that the contributor has asked for.
+func selectedTests() string {
+	switch value := os.Getenv(TestsVariable); value {
+	case "":
+		return quickTests
+	case quickTests, slowTests, longTests:
+		return value
+	default:
+		panic(fmt.Sprintf("%s is %q: use %s, %s or %s", TestsVariable, value, quickTests, slowTests, longTests))
+	}
+}
+
+// Slow marks a test that takes more than about half a second, depends on timing, or needs an
+// installed program. It skips the test unless [TestsVariable] is "slow" or "long".
 func Slow(tb testing.TB) {
 	tb.Helper()
-	if !required() && !All() && !Named() {
-		tb.Skipf("%s: use -run '^%s$', or 'make test-full test-suites'", SlowReason, tb.Name())
+	if selectedTests() == quickTests {
+		tb.Skipf("a slow test: set %s=%s, or use 'make test-full'", TestsVariable, slowTests)
 	}
 }
 
-// SlowReason begins the message with which [Slow] skips a test.
-const SlowReason = "a slow test"
-
-// Named reports whether -run or -fuzz has chosen the tests of this process. A pattern that
-// matches every test, such as . or ^Test, is no choice.
-func Named() bool {
-	if flagValue("test.fuzz") != "" {
-		return true
-	}
-	matches, err := runpattern.TopLevel(flagValue("test.run"))
-	return err == nil && !matches("Test") // package testing reports an invalid pattern
-}
-
-func flagValue(name string) string { return flag.Lookup(name).Value.String() }
-
-// AllVariable turns the long tests on if it is "1". "make test-long" sets it.
-const AllVariable = "SEMEL_TEST_ALL"
-
-// All reports whether the long tests run. A test that scales uses it to choose
-// its size.
-func All() bool { return os.Getenv(AllVariable) == "1" }
-
-// Long skips a long test, unless [All] is true.
+// Long marks a test that takes more than a few seconds, or that asserts a time which a noisy
+// machine can miss. It skips the test unless [All] is true.
 func Long(tb testing.TB) {
 	tb.Helper()
 	if !All() {
-		tb.Skip("a long test: run 'make test-long', or set " + AllVariable + "=1")
+		tb.Skipf("a long test: set %s=%s", TestsVariable, longTests)
 	}
 }
+
+// All reports whether the long tests run. A test that scales uses it to choose its size.
+func All() bool { return selectedTests() == longTests }
 
 // Size returns long if [All] is true, and short otherwise.
 func Size[T any](short, long T) T {
