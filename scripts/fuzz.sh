@@ -28,7 +28,7 @@ for i in "${!chosen[@]}"; do
 	read -r package name <<<"${chosen[i]}"
 	echo "== $((i + 1)) of ${#chosen[@]}: $name in $package, for $for_each"
 	# By default Go shrinks each new input for up to a minute, and tries no other meanwhile.
-	GOWORK=off go -C "$package" test -run '^$' -fuzz "^$name\$" -fuzztime "$for_each" -fuzzminimizetime 1s || failed+=("$name in $package")
+	GOWORK=off SEMEL_TESTS=slow go -C "$package" test -run '^$' -fuzz "^$name\$" -fuzztime "$for_each" -fuzzminimizetime 1s || failed+=("$name in $package")
 done
 [ ${#failed[@]} = 0 ] || { printf 'FAILED: %s\n' "${failed[@]}" >&2; exit 1; }
 echo "== all ${#chosen[@]} passed"

@@ -215,6 +215,6 @@
 // # Tests
 //
 // The tests run the built program, through the functions in main_test.go. They
-// compare its output with the files in testdata, and "go test -update" rewrites
-// those files. help_test.go and run_test.go cover the help texts and the usage errors.
+// compare its output with the files in testdata, and "SEMEL_TESTS=slow go test -update"
+// rewrites those files. help_test.go and run_test.go cover the help texts and the usage errors.
 package main

@@ -44,7 +44,7 @@ const heartbeatTopic = "__debezium-heartbeat.semel"
 // version 1. With its present steps, the versions arrive in order.
 func TestDebezium(t *testing.T) {
 	if os.Getenv(debeziumVariable) == "" {
-		t.Skip("needs Debezium: run 'make test-debezium'")
+		t.Skip("needs Debezium: run '.ci/run test-debezium'")
 	}
 	const interchanges, ordersEach, events = 100, 100, 10_000
 	d := setupDebezium(t)

@@ -24,7 +24,7 @@ const rulesFile = "../../telemetry/prometheus/alerts.yml"
 func tool(t *testing.T, name string) string {
 	t.Helper()
 	if os.Getenv("SEMEL_TEST_ALERTS") == "" {
-		t.Skip("it needs Prometheus: run 'make test-alerts'")
+		t.Skip("it needs Prometheus: run '.ci/run test-alerts'")
 	}
 	path, err := exec.LookPath("../../.services/tools/" + name)
 	if err != nil {

@@ -95,7 +95,7 @@ func (sh shell) requireTranscript(t *testing.T, script, golden string) string {
 		want = []byte(transcript.String())
 		require.NoError(t, os.WriteFile(golden, want, 0o644))
 	}
-	require.Equal(t, string(want), transcript.String(), "to accept: go test ./suites/docs -run TestRunbook -update")
+	require.Equal(t, string(want), transcript.String(), "to accept: SEMEL_TESTS=slow go test ./suites/docs -run TestRunbook -update")
 	return transcript.String()
 }
 

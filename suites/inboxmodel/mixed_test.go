@@ -237,7 +237,7 @@ func (th *theatre) search(t *testing.T, next func(played int) (seed uint64, ok b
 }
 
 func repeatCommand(seed uint64) string {
-	return fmt.Sprintf("%s=%d make test-full PKG=./suites/inboxmodel RUN=TestMixed", seedVariable, seed)
+	return fmt.Sprintf("%s=%d make test-full DIR=suites/inboxmodel RUN=TestMixed", seedVariable, seed)
 }
 
 // request tells a child which history to play, and where.

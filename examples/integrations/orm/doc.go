@@ -1,5 +1,5 @@
 // Package orm shows how a handler writes through other libraries.
-// "make test-integrations" runs all its folders on PostgreSQL.
+// ".ci/run test-integrations" runs all its folders on PostgreSQL.
 //
 // The folders hold the same handler for database/sql (shipping), GORM, sqlx, ent, bun and sqlc,
 // each in the file ship.go. It stores a shipment and an outbox event in the transaction of the claim.

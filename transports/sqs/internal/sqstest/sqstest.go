@@ -49,7 +49,7 @@ func Client(options ...Option) *awssqs.Client {
 	if !regexp.MustCompile(`^http://127\.0\.0\.1:\d+$`).MatchString(endpoint) {
 		endpoint = "http://127.0.0.1"
 		send = func(*http.Request) (*http.Response, error) {
-			return nil, errors.New("SEMEL_TEST_SQS is not http://127.0.0.1:PORT: use make test-modules DIR=transports/sqs")
+			return nil, errors.New("SEMEL_TEST_SQS is not http://127.0.0.1:PORT: use make test-full DIR=transports/sqs")
 		}
 	}
 	return awssqs.New(awssqs.Options{
@@ -127,7 +127,7 @@ type Queue struct {
 func NewQueue(tb testing.TB, spec Spec) *Queue {
 	tb.Helper()
 	if !services.IsGiven("SEMEL_TEST_SQS") {
-		services.Missing(tb, "SEMEL_TEST_SQS is not set: use 'make test-modules DIR=transports/sqs', which starts ElasticMQ")
+		services.Missing(tb, "SEMEL_TEST_SQS is not set: use 'make test-full DIR=transports/sqs', which starts ElasticMQ")
 	}
 	q, name := &Queue{client: Client()}, rand.Text()
 	attributes := map[string]string{"VisibilityTimeout": strconv.Itoa(spec.Visibility)}
