@@ -243,6 +243,31 @@ func TestUp_CopiesGrantsForNamedTimers(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// A role that could set timers adds them without new grants, even if functions are closed to PUBLIC.
+// A role that could not call schedule_timer gains nothing.
+func TestUp_CopiesGrantsForAddedTimers(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 35)
+	require.NoError(t, err)
+	quoted := pgx.Identifier{b.name}.Sanitize()
+	const tables = `GRANT ALL ON semel.timers, semel.consumers, semel.processed_messages`
+	app, _ := b.asRole(t, "GRANT USAGE ON SCHEMA "+quoted, tables, `GRANT EXECUTE ON FUNCTION semel.schedule_timer`)
+	other, _ := b.asRole(t, "GRANT USAGE ON SCHEMA "+quoted, tables)
+	b.up(t)
+	b.exec(t, "REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA "+quoted+" FROM PUBLIC")
+
+	const add = `SELECT semel.add_timer(1, 'billing', gen_random_uuid(), 'charge:1', NULL, now(), NULL, NULL, NULL, NULL, NULL, NULL,
+		NULL, NULL, NULL, NULL, NULL)`
+	_, err = app.Exec(t.Context(), schema.Qualify(add, b.name))
+
+	require.NoError(t, err)
+	require.Equal(t, 1, query[int](t, b, `SELECT count(*) FROM semel.timers`))
+	b.refused(t, other, add)
+}
+
 // A schema is reverted to a version whose programs call set_timer. A role that could set timers
 // still can, even if functions are closed to PUBLIC.
 func TestDown_RestoresSetTimer(t *testing.T) {

@@ -34,7 +34,7 @@ func ExampleGrants() {
 		log.Fatal(err)
 	}
 	// Output:
-	// -- Privileges of the operator, at schema version 36.
+	// -- Privileges of the operator, at schema version 37.
 	// GRANT USAGE ON SCHEMA "semel" TO "oncall";
 	// GRANT SELECT ON "semel".schema_migrations TO "oncall";
 	// GRANT SELECT ON "semel".consumers TO "oncall";

@@ -139,6 +139,7 @@ var grantsOf = map[Role][]grant{
 		execute("outbox_write(text, text, text, jsonb, jsonb, uuid, bigint)"),
 		execute("outbox_write_bytes(text, text, text, bytea, jsonb, uuid, bigint)"),
 		execute("schedule_timer(int, text, uuid, text, text, timestamptz, bigint, text, text, text, text, bytea, bytea, bigint, bigint, text, text, text, uuid)"),
+		execute("add_timer(int, text, uuid, text, text, timestamptz, bigint, text, text, text, text, bytea, bytea, bigint, bigint, text, text)"),
 		execute("message_id(text)"),
 		{privileges: "INSERT, DELETE", object: "decisions", unchecked: true},
 		{privileges: "INSERT", object: "dead_letter_edits", unchecked: true},

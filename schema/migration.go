@@ -12,7 +12,7 @@ import (
 )
 
 // Version is the newest migration this binary knows, and the one it needs.
-const Version = 36
+const Version = 37
 
 //go:embed migrations/*.sql
 var files embed.FS

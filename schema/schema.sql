@@ -1,4 +1,4 @@
--- Semel's schema at version 36, for reading: its tables, views and functions, each in order of name.
+-- Semel's schema at version 37, for reading: its tables, views and functions, each in order of name.
 --
 -- Do not run this file. Only the migrations create a working schema: see docs/operating/migrations.md.
 -- It omits the rows that they insert, the privileges, and the compression, which depends on the server.
@@ -1067,6 +1067,55 @@ BEGIN
             WHERE p.consumer_id = d.consumer_id AND p.seen_at > d.seen_at AND NOT p.on_demand
         );
     RETURN NULL;
+END
+$$;
+
+
+-- Sets a timer unless its id has a record, for inbox.Timers and package jobs. False: nothing was
+-- changed.
+CREATE FUNCTION semel.add_timer(consumer integer, consumer_name text, timer uuid, timer_text text, record_text text, new_due_at timestamp with time zone, new_fingerprint bigint, new_type text, new_correlation text, new_causation text, new_key_id text, new_payload bytea, new_key bytea, new_key_hash bigint, new_key_lock bigint, new_traceparent text, new_tracestate text)
+    RETURNS boolean
+    LANGUAGE plpgsql
+    SET search_path=pg_catalog
+    SET enable_seqscan=off
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM semel.consumers AS c WHERE c.id = consumer AND c.name = consumer_name) THEN
+        INSERT INTO semel.consumers (id, name) VALUES (consumer, consumer_name) ON CONFLICT DO NOTHING;
+        IF NOT EXISTS (SELECT FROM semel.consumers AS c WHERE c.id = consumer AND c.name = consumer_name) THEN
+            RAISE unique_violation USING MESSAGE = 'another consumer has the number of this name: choose another name';
+        END IF;
+    END IF;
+
+    FOR round IN 1..100 LOOP
+        -- The insert waits for a transaction that has changed the record. It must not wait for a running
+        -- handler, which may need the caller's locks. But it should wait for a cancellation, which frees the id.
+        -- So an existing record is tried once, and only if its timer is not due.
+        IF EXISTS (SELECT FROM semel.processed_messages AS p WHERE p.consumer_id = consumer AND p.message_id = timer) THEN
+            IF round > 1 OR NOT EXISTS (
+                SELECT FROM semel.timers AS t WHERE t.consumer_id = consumer AND t.message_id = timer AND t.due_at > clock_timestamp()
+            ) THEN
+                RETURN false;
+            END IF;
+        END IF;
+
+        INSERT INTO semel.processed_messages (consumer_id, message_id, message_text, fingerprint, outcome)
+        VALUES (consumer, timer, record_text, new_fingerprint, 4) -- stored
+        ON CONFLICT (consumer_id, message_id) DO NOTHING;
+        IF FOUND THEN
+            INSERT INTO semel.timers (
+                consumer_id, message_id, message_text, due_at, fingerprint, message_type, correlation_id, causation_id,
+                key_id, payload, key, key_hash, key_lock, traceparent, tracestate
+            )
+            VALUES (
+                consumer, timer, timer_text, new_due_at, new_fingerprint, new_type, new_correlation, new_causation,
+                new_key_id, new_payload, new_key, new_key_hash, new_key_lock, new_traceparent, new_tracestate
+            );
+            EXIT WHEN NOT FOUND;
+            RETURN true;
+        END IF;
+    END LOOP;
+    RAISE EXCEPTION 'a trigger, rule or policy dropped the timer or its record';
 END
 $$;
 
