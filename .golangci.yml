@@ -213,6 +213,22 @@ linters:
           deny:
             - pkg: github.com/semel-go/semel
               desc: "the service imports only its parts; transports reach it as handler.Source and handler.Publisher"
+        jobs:
+          list-mode: lax
+          files:
+            - "${config-path}/jobs/*.go"
+            - "!$test"
+          allow:
+            - github.com/semel-go/semel$
+            - github.com/semel-go/semel/handler$
+            - github.com/semel-go/semel/inbox$
+            - github.com/semel-go/semel/internal/control
+            - github.com/semel-go/semel/internal/jsonfit
+            - github.com/semel-go/semel/internal/typed
+            - github.com/semel-go/semel/schema
+          deny:
+            - pkg: github.com/semel-go/semel/
+              desc: "jobs are timers, and have no tables of their own; a call reaches them through internal/typed"
         below-the-service:
           list-mode: lax
           files:
@@ -221,7 +237,8 @@ linters:
             - "!**/cmd/**.go"
             - "!${config-path}/suites/**.go"
             - "!**/internal/testkit/shop/*.go"
-            - "!**/inbox/inboxtest/flow.go" # it builds the service of a test
+            - "!**/inbox/inboxtest/{flow,advance}.go" # they build the service of a test
+            - "!${config-path}/jobs/*.go" # a queue returns a semel.Consumer
             - "!**/examples/**.go"
             - "!**/bench/**.go"
           deny:

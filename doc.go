@@ -100,8 +100,8 @@
 // Each package is a folder of github.com/semel-go/semel. Most services need these:
 //
 //   - [handler]: messages, handlers, middleware and the transport interfaces.
-//   - [inbox]: the consumer, with its settings for retries and ordering. Its timers are jobs that
-//     your transaction enqueues.
+//   - [inbox]: the consumer, with its settings for retries and ordering.
+//   - jobs: background work that your transaction adds, at once or for later.
 //   - [outbox]: writes events in your transaction, then publishes and archives them.
 //   - transports/kafka, transports/rabbitmq, transports/jetstream, transports/sqs, transports/memory:
 //     sources and publishers. NATS JetStream and SQS are in separate modules.

@@ -26,16 +26,25 @@ func (s *InSchema) Value(key any) any {
 	return s.Context.Value(key)
 }
 
+// SchemaOf returns the schema of the consumer or API whose handler has ctx. It reports false outside a handler.
+func SchemaOf(ctx context.Context) (name string, ok bool) {
+	own, ok := ctx.Value(schemaKey{}).(*InSchema)
+	if !ok {
+		return "", false
+	}
+	return own.Schema, true
+}
+
 // CheckUnnamedSchema is called by a part that names no schema, and so uses the default one. It returns an error if
 // ctx belongs to a handler in another schema. The default schema may then be another service's or be shared by tenants.
 // The refusal fails the attempt, even if the handler ignores the error.
 //
 // usage shows how to name a schema, with %s for the name. beforeMoving says what the handler's schema needs first.
 func CheckUnnamedSchema(ctx context.Context, usage, beforeMoving string) error {
-	own, ok := ctx.Value(schemaKey{}).(*InSchema)
-	if !ok || own.Schema == schema.Default {
+	own, ok := SchemaOf(ctx)
+	if !ok || own == schema.Default {
 		return nil
 	}
 	return RefuseStatement(ctx, fmt.Errorf("no schema is named, and the handler's schema %q is not the default: write %s to keep using the default schema, or %s %s",
-		own.Schema, fmt.Sprintf(usage, "schema.Default"), fmt.Sprintf(usage, strconv.Quote(own.Schema)), beforeMoving))
+		own, fmt.Sprintf(usage, "schema.Default"), fmt.Sprintf(usage, strconv.Quote(own)), beforeMoving))
 }

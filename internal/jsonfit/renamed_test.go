@@ -1,0 +1,55 @@
+package jsonfit_test
+
+import (
+	"encoding/json"
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/jsonfit"
+)
+
+type category struct {
+	Name     string
+	Children []category
+	ByName   map[string]*category
+	Pair     [2]*category
+}
+
+// The check passes a payload of over 100 KB without decoding it again, and so allocates nothing for its values.
+func TestRenamed_DoesNotAllocate(t *testing.T) {
+	target, err := jsonfit.NewTarget(reflect.TypeFor[category]())
+	require.NoError(t, err)
+	payload, err := json.Marshal(category{Children: make([]category, 2000)})
+	require.NoError(t, err)
+	require.Greater(t, len(payload), 100_000)
+
+	allocations := testing.AllocsPerRun(3, func() { target.Renamed(payload) })
+
+	require.Less(t, allocations, 3.0)
+}
+
+// The check accepts any valid JSON, also if it has another shape than the type. What the type itself writes is never a rename.
+func FuzzRenamed(f *testing.F) {
+	for _, seed := range []string{`{"Name": "a", "x": 1}`, `{"Children": [1, {"ByName": {"a": []}}], "Pair": [{}, null, {}]}`, `[]`, ` 1 `, `{"\u004eame": ""}`} {
+		f.Add([]byte(seed))
+	}
+	target, err := jsonfit.NewTarget(reflect.TypeFor[category]())
+	require.NoError(f, err)
+
+	f.Fuzz(func(t *testing.T, payload []byte) {
+		if !json.Valid(payload) {
+			return
+		}
+		target.Renamed(payload)
+
+		var value category
+		_ = json.Unmarshal(payload, &value) // it sets the fields that fit
+		written, err := json.Marshal(value)
+		require.NoError(t, err)
+		missingKey, isRenamed := target.Renamed(written)
+		require.False(t, isRenamed)
+		require.Empty(t, missingKey)
+	})
+}
