@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -38,6 +39,9 @@ type DB struct {
 	name    string                 // name is the database that the checks copy.
 	admin   *pgxpool.Pool          // admin connects to the database of the URL, to create and drop the others.
 	current atomic.Pointer[string] // current names the database of new connections.
+
+	// expected has a key of type expectedLetter for each call of [ExpectDeadLetter] whose test is still running.
+	expected sync.Map
 
 	// checking is a lock: a channel of capacity 1, which the running check fills. It guards created.
 	checking chan struct{}

@@ -1,7 +1,8 @@
 // Package inboxtest tests consumers on a real database, without a broker.
 //
-// [Deliver] gives a consumer one message, and [Drain] runs the jobs that follow. [Fire] handles an
-// inbox.Timer without waiting for its time. The test then looks at its tables.
+// [Deliver] gives a consumer one message, and [Drain] runs the jobs that follow. [Advance] lets time
+// pass, such as three days, and runs the jobs that become due. [Fire] handles a single inbox.Timer without
+// waiting for its time. The test then looks at its tables.
 //
 // [Check] tests that a handler keeps its effect under retries, concurrency and lost connections:
 //

@@ -67,7 +67,7 @@ func deliver[T any](ctx context.Context, t testing.TB, db *DB, consumer semel.Co
 // Drain runs the stored messages and the due timers of the consumers, and the jobs that those set, until nothing
 // is left. It changes the rows of db. Events stay in the view semel.events, because no relay runs.
 //
-// A message that waits for a retry runs at once, after all others. A timer that is not due stays: see [Fire]. So does
+// A message that waits for a retry runs at once, after all others. A timer that is not due stays: see [Advance]. So does
 // a dead letter, with the messages that it blocks. The view semel.dead lists those letters.
 //
 // The test fails with t.Fatalf if a message still fails after 5 retries, or if jobs have set each other 100 times
