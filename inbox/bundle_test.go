@@ -1,19 +1,15 @@
 package inbox_test
 
 import (
-	"os"
 	"testing"
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
-	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(childEnv) != "" {
-		child.Main(childMain)
-	}
+	consumerRole.Main(childMain)
 	testkit.VerifyTestMain(m)
 }
 

@@ -21,15 +21,18 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Variables that make the test binary another process of the consumer.
-const (
-	childEnv       = "SEMEL_INBOX_TEST_CHILD" // holds the mode
-	childURLEnv    = "SEMEL_INBOX_TEST_URL"
-	childSchemaEnv = "SEMEL_INBOX_TEST_SCHEMA"
-	childStrictEnv = "SEMEL_INBOX_TEST_STRICT" // selects strict ordering for a process
-	childSingleEnv = "SEMEL_INBOX_TEST_SINGLE" // gives a process only one connection
-	childPollEnv   = "SEMEL_INBOX_TEST_POLL"   // holds the method, the crashing function and the number of earlier crashes
-)
+// consumerRole makes the test binary another process of the consumer.
+const consumerRole child.Role[childArgs] = "consumer"
+
+type childArgs struct {
+	Mode        string
+	URL, Schema string
+
+	Strict        bool // selects strict ordering
+	OneConnection bool
+
+	Poll pollArgs // for the mode childPolls
+}
 
 // Modes of the child process.
 const (
@@ -45,14 +48,16 @@ const (
 const typeBlock = "block"
 
 // worker starts a process that runs Work. After SIGTERM it prints its peak memory.
-func (b *testBundle) worker(t *testing.T, env ...string) *child.Process {
+func (b *testBundle) worker(t *testing.T) *child.Process {
 	t.Helper()
-	return b.spawn(t, childWorks, env...)
+	return b.spawn(t, childArgs{Mode: childWorks})
 }
 
-func (b *testBundle) spawn(t *testing.T, mode string, env ...string) *child.Process {
+// spawn starts a child on the bundle's schema.
+func (b *testBundle) spawn(t *testing.T, args childArgs) *child.Process {
 	t.Helper()
-	return child.Spawn(t, append([]string{childEnv + "=" + mode, childURLEnv + "=" + b.URL, childSchemaEnv + "=" + b.Schema}, env...)...)
+	args.URL, args.Schema = b.URL, b.Schema
+	return consumerRole.Spawn(t, args)
 }
 
 // peer is a child process that runs in step with the test. It prints a line at
@@ -62,7 +67,7 @@ type peer struct{ *child.Process }
 // peer starts a peer, and waits until it is ready.
 func (b *testBundle) peer(t *testing.T, mode string) peer {
 	t.Helper()
-	p := peer{b.spawn(t, mode)}
+	p := peer{b.spawn(t, childArgs{Mode: mode})}
 	p.await(t, "ready")
 	return p
 }
@@ -81,14 +86,14 @@ func (p peer) proceed(t *testing.T) {
 }
 
 // childMain is the main function of the child process.
-func childMain(ctx context.Context) error {
-	mode, schemaName := os.Getenv(childEnv), os.Getenv(childSchemaEnv)
-	config, err := pgxpool.ParseConfig(os.Getenv(childURLEnv))
+func childMain(ctx context.Context, args childArgs) error {
+	mode, schemaName := args.Mode, args.Schema
+	config, err := pgxpool.ParseConfig(args.URL)
 	if err != nil {
 		return err
 	}
 	switch {
-	case os.Getenv(childSingleEnv) != "":
+	case args.OneConnection:
 		config.MaxConns = 1
 	case mode == childWorks:
 		config.MaxConns = 6
@@ -108,9 +113,9 @@ func childMain(ctx context.Context) error {
 	}
 	switch mode {
 	case childWorks:
-		return workAsChild(ctx, pool, schemaName)
+		return workAsChild(ctx, pool, args)
 	case childPolls:
-		return pollAsChild(ctx, pool, schemaName)
+		return pollAsChild(ctx, pool, schemaName, args.Poll)
 	case childCopies:
 		return processAsChild(ctx, pool, effect, inbox.Config{Schema: schemaName}, 25, step)
 	case childFrozen:
@@ -143,10 +148,10 @@ func processAsChild(ctx context.Context, pool *pgxpool.Pool, h handler.Func, cfg
 	return nil
 }
 
-func workAsChild(ctx context.Context, pool *pgxpool.Pool, schemaName string) error {
+func workAsChild(ctx context.Context, pool *pgxpool.Pool, args childArgs) error {
 	child.ExitWithParent()
-	cfg := inbox.Config{Schema: schemaName, Lease: time.Second, HandlerTimeout: time.Minute, MaxBatch: services.MaxBatch()}
-	if os.Getenv(childStrictEnv) != "" {
+	cfg := inbox.Config{Schema: args.Schema, Lease: time.Second, HandlerTimeout: time.Minute, MaxBatch: services.MaxBatch()}
+	if args.Strict {
 		cfg.Ordering = inbox.Strict
 	}
 	in, err := inbox.New(pool, "shipping", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {

@@ -3,8 +3,6 @@ package inbox_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -32,12 +30,17 @@ func polled(id string, offset int) *handler.Message {
 
 func idInPayload(msg *handler.Message) (string, error) { return string(msg.Payload), nil }
 
+// pollArgs configures [pollAsChild].
+type pollArgs struct {
+	Method    string // the method of the inbox that gets the records
+	CrashesIn string // the user's function that crashes
+	IsFirst   bool   // no earlier process has read the records
+}
+
 // pollAsChild is a loop that never gets to commit its offsets, so each process reads all records again.
-func pollAsChild(ctx context.Context, pool *pgxpool.Pool, schemaName string) error {
-	settings := strings.Fields(os.Getenv(childPollEnv))
-	method, crashesIn, isFirst := settings[0], settings[1], settings[2] == "0"
+func pollAsChild(ctx context.Context, pool *pgxpool.Pool, schemaName string, args pollArgs) error {
 	h, cfg := effect, inbox.Config{Schema: schemaName}
-	switch crashesIn {
+	switch args.CrashesIn {
 	case "Handler":
 		cfg.ID = idInPayload
 		h = func(context.Context, pgx.Tx, *handler.Message) error { child.Crash(child.ByExit); return nil }
@@ -53,14 +56,14 @@ func pollAsChild(ctx context.Context, pool *pgxpool.Pool, schemaName string) err
 	var msgs []*handler.Message
 	for i := range killers {
 		msgs = append(msgs, polled(fmt.Sprint("evt_", i), i))
-		msgs[i].Origin.Redelivered = !isFirst
+		msgs[i].Origin.Redelivered = !args.IsFirst
 	}
-	if method == "StoreAll" {
+	if args.Method == "StoreAll" {
 		_, err = in.StoreAll(ctx, msgs)
 		return err
 	}
 	accept := in.Process
-	if method == "Store" {
+	if args.Method == "Store" {
 		accept = in.Store
 	}
 	for _, msg := range msgs {
@@ -90,7 +93,11 @@ func TestCrash_RecordsInARow(t *testing.T) {
 			const want = 1 + 2*killers
 			b := setup(t)
 			crashes := 0
-			for b.spawn(t, childPolls, fmt.Sprintf("%s=%s %s %d", childPollEnv, tt.method, tt.crashesIn, crashes)).Wait() != nil {
+			poll := func() error {
+				args := pollArgs{Method: tt.method, CrashesIn: tt.crashesIn, IsFirst: crashes == 0}
+				return b.spawn(t, childArgs{Mode: childPolls, Poll: args}).Wait()
+			}
+			for poll() != nil {
 				crashes++
 				require.LessOrEqual(t, crashes, want)
 			}

@@ -48,13 +48,9 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 
 			const n, keys, killer = 100, 10, 30
 			b := setup(t)
-			cfg, env := inbox.Config{}, []string{}
+			cfg := inbox.Config{}
 			if tt.strict {
 				cfg.Ordering = inbox.Strict
-				env = append(env, childStrictEnv+"=true")
-			}
-			if tt.single {
-				env = append(env, childSingleEnv+"=true")
 			}
 			in := b.Inbox(t, effect, cfg)
 			behind := 0 // counts the messages that wait for the killer in its key
@@ -72,7 +68,7 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 			spawn := func() *child.Process {
 				// A process can die between a neighbour's commit and the removal of its old marks. Those wait for the purge.
 				b.Exec(t, `DELETE FROM attempt_journal WHERE message_id NOT IN (SELECT message_id FROM inbox_messages)`)
-				return b.worker(t, env...)
+				return b.spawn(t, childArgs{Mode: childWorks, Strict: tt.strict, OneConnection: tt.single})
 			}
 			crashes, alive := child.RestartUntil(t, spawn, func() bool {
 				return b.Count(t, `SELECT count(*) FROM effects`) >= n-1-behind && b.Count(t, `SELECT count(*) FROM dead_letters`) > 0

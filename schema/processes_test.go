@@ -16,29 +16,23 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
-// migrateEnv names a schema. If it is set, the test binary only migrates that
-// schema.
-const migrateEnv = "SEMEL_TEST_MIGRATE"
+// migratorRole makes the test binary only migrate a schema. Its argument is the name of that schema.
+const migratorRole child.Role[string] = "migrator"
 
 func TestMain(m *testing.M) {
-	if name := os.Getenv(migrateEnv); name != "" {
-		if err := migrateChild(name); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		return
-	}
+	migratorRole.Main(migrateChild)
 	os.Exit(services.Run(m))
 }
 
 // migrateChild connects, prints "ready" and waits for EOF on stdin. It then
 // migrates and prints the applied versions.
-func migrateChild(name string) (err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+func migrateChild(ctx context.Context, name string) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, os.Getenv(services.PostgresVariable))
 	if err != nil {
@@ -63,17 +57,16 @@ func TestUp_TenProcesses(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	type child struct {
+	type migrator struct {
 		cmd    *exec.Cmd
 		start  io.Closer
 		stdout bytes.Buffer
 		stderr bytes.Buffer
 	}
-	children := make([]*child, 10)
+	children := make([]*migrator, 10)
 	ready := make(chan error, 2*len(children))
 	for i := range children {
-		c := &child{cmd: exec.CommandContext(t.Context(), os.Args[0])}
-		c.cmd.Env = append(os.Environ(), migrateEnv+"="+b.name)
+		c := &migrator{cmd: migratorRole.Command(t.Context(), b.name)}
 		stdin, err := c.cmd.StdinPipe()
 		require.NoError(t, err)
 		stdout, err := c.cmd.StdoutPipe()

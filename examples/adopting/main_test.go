@@ -9,14 +9,11 @@ import (
 	"testing"
 
 	"github.com/semel-go/semel/examples/internal/programtest"
-	"github.com/semel-go/semel/internal/testkit/child"
 )
 
 // TestMain starts an embedded PostgreSQL unless SEMEL_TEST_DATABASE_URL is set.
 func TestMain(m *testing.M) {
-	if os.Getenv(replicaVariable) != "" {
-		child.Main(runReplica)
-	}
+	replicaRole.Main(runReplica)
 	server, err := programtest.OpenServer(context.Background(), func(string) {})
 	if err != nil {
 		log.Fatal(err)

@@ -2,7 +2,6 @@ package adopting_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"sync/atomic"
@@ -13,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel"
@@ -25,8 +23,7 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// replicaVariable holds a replica as JSON, in the environment of a child process.
-const replicaVariable = "SEMEL_TEST_REPLICA"
+const replicaRole child.Role[replica] = "replica"
 
 const (
 	// lifetime is the number of transfers after which a replica gets SIGKILL.
@@ -62,17 +59,11 @@ type replica struct {
 
 func (r replica) spawn(t *testing.T) *child.Process {
 	t.Helper()
-	encoded, err := json.Marshal(r)
-	require.NoError(t, err)
-	return child.Spawn(t, replicaVariable+"="+string(encoded))
+	return replicaRole.Spawn(t, r)
 }
 
-func runReplica(ctx context.Context) error {
+func runReplica(ctx context.Context, r replica) error {
 	child.ExitWithParent()
-	var r replica
-	if err := json.Unmarshal([]byte(os.Getenv(replicaVariable)), &r); err != nil {
-		return err
-	}
 	pool, err := pgxpool.New(ctx, r.DatabaseURL)
 	if err != nil {
 		return err

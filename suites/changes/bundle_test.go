@@ -3,7 +3,6 @@ package changes_test
 import (
 	"context"
 	"log/slog"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -19,7 +18,6 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
-	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -27,9 +25,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if settings := os.Getenv(replicaVariable); settings != "" {
-		child.Main(func(ctx context.Context) error { return runScheduled(ctx, settings) })
-	}
+	replicaRole.Main(runScheduled)
 	testkit.VerifyTestMain(m)
 }
 

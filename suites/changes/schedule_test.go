@@ -2,7 +2,6 @@ package changes_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
@@ -20,7 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const replicaVariable = "SEMEL_TEST_SCHEDULED_REPLICA"
+const replicaRole child.Role[replica] = "replica"
 
 // replica holds the settings of a child with a schedule.
 type replica struct {
@@ -32,12 +31,8 @@ func every(d time.Duration) func(time.Time) time.Time {
 	return func(after time.Time) time.Time { return after.Truncate(d).Add(d) }
 }
 
-func runScheduled(ctx context.Context, settings string) error {
+func runScheduled(ctx context.Context, r replica) error {
 	child.ExitWithParent()
-	var r replica
-	if err := json.Unmarshal([]byte(settings), &r); err != nil {
-		return err
-	}
 	pool, err := pgxpool.New(ctx, r.URL)
 	if err != nil {
 		return err
@@ -85,9 +80,7 @@ func scheduleThroughKills(t *testing.T, b *bundle) {
 		b.Exec(t, `DELETE FROM traps`)
 		replicas = nil
 		for _, d := range schedules {
-			settings, err := json.Marshal(replica{URL: b.URL, Schema: b.Schema, Every: d})
-			require.NoError(t, err)
-			replicas = append(replicas, child.Spawn(t, replicaVariable+"="+string(settings)))
+			replicas = append(replicas, replicaRole.Spawn(t, replica{URL: b.URL, Schema: b.Schema, Every: d}))
 		}
 	}
 	awaitRuns := func() { b.awaitRows(t, 2, fmt.Sprintf(`runs WHERE first > '%s'`, time.Now().Format(time.RFC3339Nano))) }

@@ -1,18 +1,14 @@
 package inboxmodel_test
 
 import (
-	"os"
 	"testing"
 
 	"github.com/semel-go/semel/internal/testkit"
-	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(playerVariable) != "" {
-		child.Main(playAsChild)
-	}
+	playerRole.Main(playAsChild)
 	testkit.VerifyTestMain(m)
 }
 

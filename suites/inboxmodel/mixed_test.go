@@ -55,8 +55,10 @@ const (
 	durationVariable = "SEMEL_TEST_MIXED"   // how long TestMixed_FreshSeeds draws seeds
 	mutantVariable   = "SEMEL_TEST_MUTANT"  // a known bug for the children
 	checkerVariable  = "SEMEL_TEST_CHECKER" // the checker of progress that all fresh seeds have
-	playerVariable   = "SEMEL_TEST_PLAYER"
 )
+
+// playerRole plays one history. That history can be too long for a variable, so the child reads it from its input.
+const playerRole child.Role[struct{}] = "player"
 
 // stageCount is the number of histories that are played at once. A history mostly waits.
 const stageCount = 12
@@ -258,8 +260,8 @@ func (th *theatre) play(h history) verdict {
 	defer func() { th.stages <- stage }()
 
 	var stderr bytes.Buffer
-	cmd := exec.Command(th.program) //nolint:noctx // the child ends with its parent
-	cmd.Env, cmd.Stderr = append(os.Environ(), playerVariable+"=1"), &stderr
+	cmd := playerRole.Command(context.Background(), struct{}{}) // the child ends with its parent
+	cmd.Path, cmd.Stderr = th.program, &stderr
 	p, err := child.Start(cmd)
 	if err != nil {
 		return verdict{Broken: harnessFailed, Detail: err.Error()}
@@ -278,7 +280,7 @@ func (th *theatre) play(h history) verdict {
 }
 
 // playAsChild reads a request, and writes the verdict of its history.
-func playAsChild(ctx context.Context) error {
+func playAsChild(ctx context.Context, _ struct{}) error {
 	var r request
 	if err := json.NewDecoder(os.Stdin).Decode(&r); err != nil {
 		return err

@@ -25,23 +25,29 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// victim consumes or relays, and kills itself at the point in VICTIM_POINT, which is a name and its number:
+const victimRole child.Role[victimArgs] = "victim"
+
+type victimArgs struct {
+	NATS, Database, Schema string
+
+	Job   string // "relay", or the kind of consumer: "ordered" or "shared"
+	Point string
+}
+
+// victim consumes or relays, and kills itself at args.Point, which is a name and its number:
 //
 //	handler  after a handler's write, before the commit
 //	+ACK     after a commit, before its acknowledgement is sent
 //	$JS.ACK  when fresh messages arrive
 //	HPUB     before a relay sends an event
 //	"seq"    when a stream's confirmation arrives, before the relay records it
-func victim(ctx context.Context) error {
+func victim(ctx context.Context, args victimArgs) error {
 	child.ExitWithParent()
-	var (
-		role string
-		trap trap
-	)
-	if _, err := fmt.Sscan(os.Getenv("VICTIM_POINT"), &role, &trap.point, &trap.nth); err != nil {
+	var trap trap
+	if _, err := fmt.Sscan(args.Point, &trap.point, &trap.nth); err != nil {
 		return err
 	}
-	config, err := pgxpool.ParseConfig(os.Getenv("VICTIM_DATABASE"))
+	config, err := pgxpool.ParseConfig(args.Database)
 	if err != nil {
 		return err
 	}
@@ -51,11 +57,11 @@ func victim(ctx context.Context) error {
 		return err
 	}
 	defer pool.Close()
-	url, schema := os.Getenv("VICTIM_URL"), os.Getenv("VICTIM_SCHEMA")
-	if role == "relay" {
+	url, schema := args.NATS, args.Schema
+	if args.Job == "relay" {
 		return runRelay(ctx, pool, schema, StreamRelay(url, nats.SetCustomDialer(&trap)).Publisher)
 	}
-	source := orderedSource(url, role == "ordered", nats.SetCustomDialer(&trap))
+	source := orderedSource(url, args.Job == "ordered", nats.SetCustomDialer(&trap))
 	return runInbox(ctx, pool, schema, source, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		defer trap.pass([]byte("handler"))
 		return effect(ctx, tx, msg)
@@ -100,11 +106,11 @@ func (c trappedConn) Read(p []byte) (int, error) {
 }
 
 // killPair starts two victims, and calls feed until both have killed themselves.
-func (b *testBundle) killPair(t *testing.T, role string, points [2]string, feed func()) {
+func (b *testBundle) killPair(t *testing.T, job string, points [2]string, feed func()) {
 	t.Helper()
 	var victims []*child.Process
 	for _, point := range points {
-		victims = append(victims, child.Spawn(t, "VICTIM_URL="+b.url, "VICTIM_DATABASE="+b.URL, "VICTIM_SCHEMA="+b.Schema, "VICTIM_POINT="+role+" "+point))
+		victims = append(victims, victimRole.Spawn(t, victimArgs{NATS: b.url, Database: b.URL, Schema: b.Schema, Job: job, Point: point}))
 	}
 	for _, p := range victims {
 		testkit.AwaitEvery(t, "the kill", child.Timeout, 4*pollDelay, func() bool {
@@ -126,11 +132,11 @@ func TestKills_Consumer(t *testing.T) {
 
 	eachOrder(t, func(t *testing.T, ordered bool) {
 		b := setup(t, newBroker(t, natsjs.ConsumerConfig{AckWait: time.Second, MaxAckPending: maxAckPending(ordered)}))
-		role := map[bool]string{false: "shared", true: "ordered"}[ordered]
+		job := map[bool]string{false: "shared", true: "ordered"}[ordered]
 		points := []string{"handler 7", "+ACK 2", "$JS.ACK 15", "handler 23", "+ACK 12"}
 		for kill := 0; kill < services.Size(10, 100); kill += 2 {
 			b.feed(t, 40)
-			b.killPair(t, role, [2]string{points[kill%len(points)], points[(kill+1)%len(points)]}, func() {
+			b.killPair(t, job, [2]string{points[kill%len(points)], points[(kill+1)%len(points)]}, func() {
 				b.replayCrashed(t)
 				b.feed(t, 2)
 			})

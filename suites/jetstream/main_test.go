@@ -19,7 +19,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
-	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/transports/jetstream"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -36,9 +35,7 @@ const (
 var errReturned = errors.New("returned")
 
 func TestMain(m *testing.M) {
-	if os.Getenv("VICTIM_URL") != "" {
-		child.Main(victim)
-	}
+	victimRole.Main(victim)
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	testkit.VerifyTestMain(withServerProgram{m})
 }

@@ -2,16 +2,13 @@ package systemtest_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
@@ -20,9 +17,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// childEnv holds the order that makes the test binary run as a consumer
-// process.
-const childEnv = "SEMEL_SYSTEMTEST_CHILD"
+// consumerRole makes the test binary a consumer process.
+const consumerRole child.Role[order] = "consumer"
 
 // order configures a child.
 type order struct {
@@ -39,12 +35,8 @@ type order struct {
 }
 
 // childMain consumes until ctx ends, as an ordinary program would.
-func childMain(ctx context.Context) error {
+func childMain(ctx context.Context, o order) error {
 	child.ExitWithParent()
-	var o order
-	if err := json.Unmarshal([]byte(os.Getenv(childEnv)), &o); err != nil {
-		return err
-	}
 	config, err := pgxpool.ParseConfig(o.Database)
 	if err != nil {
 		return err
@@ -101,7 +93,5 @@ func (b *testBundle) spawn(t *testing.T, r sourceSpec) *child.Process {
 func (b *testBundle) spawnFor(t *testing.T, o order) *child.Process {
 	t.Helper()
 	o.Database, o.Schema = b.URL, b.Schema
-	text, err := json.Marshal(o)
-	require.NoError(t, err)
-	return child.Spawn(t, childEnv+"="+string(text))
+	return consumerRole.Spawn(t, o)
 }

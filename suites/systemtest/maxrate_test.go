@@ -2,7 +2,6 @@ package systemtest_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net"
@@ -29,8 +28,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// limitedEnv has the [limitedSetup] of a child, as JSON.
-const limitedEnv = "SEMEL_TEST_LIMITED"
+const limitedRole child.Role[limitedSetup] = "limited"
 
 // limitedSetup describes a process whose calls have two requests, under MaxRate.
 type limitedSetup struct {
@@ -105,9 +103,7 @@ type requestTimes struct {
 
 func (r *requestTimes) spawn(t *testing.T, setup limitedSetup) *child.Process {
 	t.Helper()
-	encoded, err := json.Marshal(setup)
-	require.NoError(t, err)
-	p := child.Spawn(t, limitedEnv+"="+string(encoded))
+	p := limitedRole.Spawn(t, setup)
 	r.reading.Go(func() {
 		for at := int64(0); p.Receive(&at) == nil; {
 			r.mu.Lock()
@@ -133,11 +129,7 @@ func (reportingBase) RoundTrip(*http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
 }
 
-func limitedMain(ctx context.Context) error {
-	var setup limitedSetup
-	if err := json.Unmarshal([]byte(os.Getenv(limitedEnv)), &setup); err != nil {
-		return err
-	}
+func limitedMain(ctx context.Context, setup limitedSetup) error {
 	config, err := pgxpool.ParseConfig(setup.URL)
 	if err != nil {
 		return err

@@ -19,19 +19,16 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/provider"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// providerEnv makes the test binary a provider.
-const providerEnv = "SEMEL_SYSTEMTEST_PROVIDER"
+// providerRole makes the test binary a provider. Its arguments are the provider's flags.
+const providerRole child.Role[[]string] = "provider"
 
-func providerMain() int {
-	if err := provider.Main(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
+func providerMain(ctx context.Context, flags []string) error {
+	return provider.Main(ctx, flags, os.Stdin, os.Stdout, os.Stderr)
 }
 
 // Late work finishes after the timeout, within the grace period.
@@ -60,9 +57,7 @@ func setupInvoicing(t *testing.T, flags ...string) *invoicing {
 	b.exec(t, `CREATE TABLE receipts (message text NOT NULL, invoice text NOT NULL)`)
 	var err error
 	b.Keeper, err = provider.Keep(func(addr string) *exec.Cmd {
-		cmd := exec.Command(os.Args[0], append([]string{"-addr", addr, "-ledger", b.path, "-attended"}, flags...)...)
-		cmd.Env = append(os.Environ(), providerEnv+"=1")
-		return cmd
+		return providerRole.Command(context.Background(), append([]string{"-addr", addr, "-ledger", b.path, "-attended"}, flags...))
 	})
 	require.NoError(t, err)
 	t.Cleanup(b.Close)

@@ -3,7 +3,6 @@ package systemtest_test
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -131,15 +130,11 @@ func (b *testBundle) caller(t *testing.T, url string) (func(context.Context, *ha
 	return call, cfg
 }
 
-// replicaEnv makes the test binary a replica. It holds that as JSON.
-const replicaEnv = "SEMEL_SYSTEMTEST_REPLICA"
+// replicaRole makes the test binary a replica.
+const replicaRole child.Role[replica] = "replica"
 
 // replicaMain logs its errors to standard output, after one line that says that it runs.
-func replicaMain(ctx context.Context) error {
-	var r replica
-	if err := json.Unmarshal([]byte(os.Getenv(replicaEnv)), &r); err != nil {
-		return err
-	}
+func replicaMain(ctx context.Context, r replica) error {
 	config, err := pgxpool.ParseConfig(r.Database)
 	if err != nil {
 		return err
@@ -197,15 +192,14 @@ func TestRateLimit_TwoProcesses(t *testing.T) {
 			t.Parallel()
 
 			b, p, sent := setupDatabase(t), newLimitedProvider(t, tenASecond(tt.retryAfter)), invoices(services.Size(40, 150))
-			config, err := json.Marshal(replica{Database: b.URL, Schema: b.Schema, Provider: p.url, NoKeys: tt.noKeys})
-			require.NoError(t, err)
-			replicas := []*child.Process{child.Spawn(t, replicaEnv+"="+string(config)), child.Spawn(t, replicaEnv+"="+string(config))}
+			config := replica{Database: b.URL, Schema: b.Schema, Provider: p.url, NoKeys: tt.noKeys}
+			replicas := []*child.Process{replicaRole.Spawn(t, config), replicaRole.Spawn(t, config)}
 			for _, r := range replicas {
 				_, err := r.ReadLine()
 				require.NoError(t, err)
 			}
 
-			_, err = b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), sent)
+			_, err := b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), sent)
 
 			require.NoError(t, err)
 			testkit.AwaitCount(t, "an outcome for each message", len(sent), func() int { return min(b.count(t)+len(b.letters(t)), len(sent)) })
@@ -230,11 +224,10 @@ func TestRateLimit_KilledDuringHold(t *testing.T) {
 
 	b, sent := setupDatabase(t), invoices(3)
 	p := newLimitedProvider(t, func(p *limitedProvider, _ string) string { return map[int]string{0: "120", 1: "120"}[p.refused] })
-	config, err := json.Marshal(replica{Database: b.URL, Schema: b.Schema, Provider: p.url, NoKeys: true, Workers: 1})
+	config := replica{Database: b.URL, Schema: b.Schema, Provider: p.url, NoKeys: true, Workers: 1}
+	_, err := b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), sent)
 	require.NoError(t, err)
-	_, err = b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), sent)
-	require.NoError(t, err)
-	victim := child.Spawn(t, replicaEnv+"="+string(config))
+	victim := replicaRole.Spawn(t, config)
 	testkit.Await(t, "two refused calls, and one that waits", func() bool {
 		var waiting int
 		require.NoError(t, b.Pool.QueryRow(t.Context(),
@@ -248,7 +241,7 @@ func TestRateLimit_KilledDuringHold(t *testing.T) {
 	_, err = b.Pool.Exec(t.Context(), `UPDATE calls SET lease_until = lease_until - interval '1 hour';
 		UPDATE inbox_messages SET ready_at = ready_at - interval '1 hour'`) // the leases expire
 	require.NoError(t, err)
-	child.Spawn(t, replicaEnv+"="+string(config))
+	replicaRole.Spawn(t, config)
 	testkit.AwaitCount(t, "an outcome for each message", len(sent), func() int { return min(b.count(t)+len(b.letters(t)), len(sent)) })
 	require.Empty(t, b.letters(t))
 	b.requireOneEffectEach(t, ids(sent))

@@ -8,7 +8,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(mutantVariable) != "" {
+	if _, isChild := mutantRole.Args(); isChild {
 		os.Exit(m.Run()) // some mutants leak
 	}
 	testkit.VerifyTestMain(m)

@@ -1,8 +1,6 @@
 package transporttest_test
 
 import (
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -10,14 +8,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// mutantVariable names the fault for TestMutant, which runs in a child process
-// because its subtests are expected to fail.
-const mutantVariable = "TRANSPORTTEST_MUTANT"
+// mutantRole runs TestMutant in a child process, because its subtests are expected to fail.
+// Its argument is the name of the mutant.
+const mutantRole child.Role[string] = "mutant"
 
 // TestSuiteCatches proves that the suite can fail. Each mutant is one transport
 // fault, and the subtests it breaks must fail and print their sentences.
@@ -65,9 +64,8 @@ func TestSuiteSkipsUndeclaredFeatures(t *testing.T) {
 }
 
 func TestMutant(t *testing.T) {
-	services.Slow(t)
-	name := os.Getenv(mutantVariable)
-	if name == "" {
+	name, isChild := mutantRole.Args()
+	if !isChild {
 		t.Skip("this is the child process of TestSuiteCatches")
 	}
 	features := transporttest.Features{
@@ -98,11 +96,8 @@ func mutantNamed(all []mutant, name string) mutant {
 // runMutant runs the subtests that p breaks on p in a child process.
 func runMutant(t *testing.T, p mutant) string {
 	t.Helper()
-	program, err := os.Executable()
-	require.NoError(t, err)
-	cmd := exec.CommandContext(t.Context(), program, "-test.v", "-test.timeout=2m",
+	cmd := mutantRole.Command(t.Context(), p.name, "-test.v", "-test.timeout=2m",
 		"-test.run=^TestMutant$/^("+strings.Join(p.breaks, "|")+")$")
-	cmd.Env = append(os.Environ(), mutantVariable+"="+p.name)
 	output, _ := cmd.CombinedOutput() // the child is expected to fail
 	t.Cleanup(func() {
 		if t.Failed() {

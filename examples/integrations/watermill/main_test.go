@@ -3,7 +3,6 @@ package watermill_test
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"os"
 	"testing"
@@ -28,7 +27,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const childVariable = "SEMEL_TEST_WATERMILL_CHILD"
+const consumerRole child.Role[settings] = "consumer"
 
 // These payloads change what the handler does after its write.
 const (
@@ -38,16 +37,10 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	if text := os.Getenv(childVariable); text != "" {
+	consumerRole.Main(func(ctx context.Context, s settings) error {
 		child.ExitWithParent()
-		child.Main(func(ctx context.Context) error {
-			var s settings
-			if err := json.Unmarshal([]byte(text), &s); err != nil {
-				return err
-			}
-			return s.consume(ctx)
-		})
-	}
+		return s.consume(ctx)
+	})
 	os.Exit(services.Run(m))
 }
 

@@ -1,10 +1,8 @@
 package watermill_test
 
 import (
-	"encoding/json"
+	"context"
 	"net/url"
-	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"syscall"
@@ -62,10 +60,8 @@ func onEachBroker(t *testing.T, deadline time.Duration, test func(*testing.T, *t
 }
 
 func (b *testBundle) spawn() *child.Process {
-	text, err := json.Marshal(b.settings)
-	require.NoError(b.t, err)
-	cmd := exec.Command(os.Args[0])
-	cmd.Env, cmd.Stderr = append(os.Environ(), childVariable+"="+string(text)), &b.log
+	cmd := consumerRole.Command(context.Background(), b.settings)
+	cmd.Stderr = &b.log
 	p, err := child.Start(cmd)
 	require.NoError(b.t, err)
 	b.t.Cleanup(p.Kill)

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/child"
 )
 
 // runTimeout limits the run time of a program.
@@ -38,7 +40,8 @@ type Program struct {
 // killed when it takes too long.
 func Start(t *testing.T, binary string, args ...string) *Program {
 	t.Helper()
-	p := &Program{Cmd: exec.Command(binary, args...), mark: fmt.Sprintf("SEMEL_TEST_RUN=%s-%d", t.Name(), time.Now().UnixNano())}
+	mark := fmt.Sprintf(`%s=example "%s-%d"`, child.Variable, t.Name(), time.Now().UnixNano())
+	p := &Program{Cmd: exec.Command(binary, args...), mark: mark}
 	p.family = make(map[string]bool)
 	for _, kv := range os.Environ() {
 		if !strings.HasPrefix(kv, "DATABASE_URL=") && !strings.HasPrefix(kv, "KAFKA_BROKERS=") {

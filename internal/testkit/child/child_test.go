@@ -2,6 +2,7 @@ package child_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,20 +17,27 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// modeEnv makes the test binary a child. Its value is "wait", "fail" or a way to crash.
-const modeEnv = "SEMEL_CHILD_TEST_MODE"
+// modeRole makes the test binary a child. Its argument is "wait", "fail" or a way to crash.
+const modeRole child.Role[string] = "mode"
+
+type echoArgs struct {
+	Text  string
+	Count int
+}
+
+// echoRole prints its arguments. Its name begins with that of modeRole, which must not take it for its own.
+const echoRole child.Role[echoArgs] = "mode-echo"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(modeEnv) != "" {
-		child.Main(run)
-	}
+	modeRole.Main(run)
+	echoRole.Main(func(_ context.Context, args echoArgs) error { return json.NewEncoder(os.Stdout).Encode(args) })
 	testkit.VerifyTestMain(m)
 }
 
-func run(ctx context.Context) error {
+func run(ctx context.Context, mode string) error {
 	child.ExitWithParent()
-	child.Crash(os.Getenv(modeEnv))
-	if os.Getenv(modeEnv) == "fail" {
+	child.Crash(mode)
+	if mode == "fail" {
 		fmt.Print("last line\nhalf a line")
 		return errors.New("told to fail")
 	}
@@ -41,11 +49,34 @@ func run(ctx context.Context) error {
 // waiting returns a child that handles SIGTERM.
 func waiting(t *testing.T) *child.Process {
 	t.Helper()
-	p := child.Spawn(t, modeEnv+"=wait")
+	p := modeRole.Spawn(t, "wait")
 	line, err := p.ReadLine()
 	require.NoError(t, err)
 	require.Equal(t, "ready", line)
 	return p
+}
+
+func TestRole_PassesItsArguments(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	want := echoArgs{Text: "a space, = and a\nline break", Count: 3}
+	var got echoArgs
+
+	require.NoError(t, echoRole.Spawn(t, want).Receive(&got))
+
+	require.Equal(t, want, got)
+}
+
+// A child without its role would run all tests again, so it must not start.
+func TestRole_RefusesArgumentsThatAreNotJSON(t *testing.T) {
+	t.Parallel()
+
+	const role child.Role[chan int] = "channel"
+
+	err := role.Command(t.Context(), nil, "-test.run=^$").Run()
+
+	require.ErrorContains(t, err, "unsupported type")
 }
 
 func TestProcess_Kill(t *testing.T) {
@@ -71,7 +102,7 @@ func TestProcess_OutputOutlivesTheChild(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	p := child.Spawn(t, modeEnv+"=fail")
+	p := modeRole.Spawn(t, "fail")
 	require.Equal(t, "exit status 1", p.Status())
 
 	line, err := p.ReadLine()
@@ -99,7 +130,7 @@ func TestRestartUntil_EachWayToCrash(t *testing.T) {
 	spawned := 0
 	spawn := func() *child.Process {
 		spawned++
-		return child.Spawn(t, modeEnv+"="+modes[spawned-1])
+		return modeRole.Spawn(t, modes[spawned-1])
 	}
 
 	crashes, last := child.RestartUntil(t, spawn, func() bool { return spawned == len(modes) })

@@ -1,19 +1,21 @@
 // Package child runs the processes that tests and harnesses kill, stop or crash.
 //
-// In the parent, [Start] starts any program, and [Spawn] starts the running test
-// binary again. A test's TestMain recognises the child by a variable:
+// [Start] starts any program. A test that needs its own binary as a child declares a [Role]
+// with the type of the child's arguments, and its TestMain runs that role:
+//
+//	type consumerArgs struct{ URL, Schema string }
+//
+//	const consumerRole child.Role[consumerArgs] = "consumer"
 //
 //	func TestMain(m *testing.M) {
-//		if os.Getenv("MY_CHILD") != "" {
-//			child.Main(consume)
-//		}
+//		consumerRole.Main(consume) // returns only in the parent
 //		os.Exit(m.Run())
 //	}
 //
-//	p := child.Spawn(t, "MY_CHILD=1")
+//	p := consumerRole.Spawn(t, consumerArgs{URL: db.URL, Schema: db.Schema})
 //	p.Kill()
 //
-// In the child, [Main] runs the work until SIGTERM, and [Crash] ends the process
+// In the child, [Role.Main] runs the work until SIGTERM, and [Crash] ends the process
 // as a bug would.
 //
 // The child's standard input is a pipe that only the parent holds. A child that

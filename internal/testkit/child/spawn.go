@@ -2,8 +2,6 @@ package child
 
 import (
 	"context"
-	"os"
-	"os/exec"
 	"syscall"
 	"testing"
 	"time"
@@ -15,14 +13,13 @@ import (
 // machine, and the leases of a killed one must expire.
 const Timeout = 2 * time.Minute
 
-// Spawn starts the running test binary again, with further variables of the form
-// "NAME=value". The end of the test kills the child. If the test has failed, it
-// also logs the child's standard error.
-func Spawn(tb testing.TB, env ...string) *Process {
+// Spawn starts the running test binary again in this role. The end of the test kills the child.
+// If the test has failed, it also logs the child's standard error.
+func (r Role[A]) Spawn(tb testing.TB, args A) *Process {
 	tb.Helper()
 	var stderr testkit.Log
-	cmd := exec.Command(os.Args[0])
-	cmd.Env, cmd.Stderr = append(os.Environ(), env...), &stderr
+	cmd := r.Command(context.Background(), args) // the test's context ends before its cleanups, which may need the child
+	cmd.Stderr = &stderr
 	p, err := Start(cmd)
 	if err != nil {
 		tb.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
-	"os"
 	"testing"
 	"time"
 
@@ -17,15 +16,12 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
-	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(haltVariable) != "" {
-		child.Main(handleUntilKilled)
-	}
+	consumerRole.Main(handleUntilKilled)
 	testkit.VerifyTestMain(m)
 }
 

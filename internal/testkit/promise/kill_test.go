@@ -3,7 +3,6 @@ package promise_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -13,14 +12,12 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/child"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// The child reads its schema, and the point at which it waits for SIGKILL, from these variables.
-const (
-	haltVariable   = "SEMEL_TEST_HALT"
-	schemaVariable = "SEMEL_TEST_SCHEMA"
-)
+const consumerRole child.Role[consumerArgs] = "consumer"
+
+// consumerArgs tells the child its database, and the point at which it waits for SIGKILL.
+type consumerArgs struct{ URL, Schema, HaltAt string }
 
 const (
 	beforeCommit = "BeforeTheCommit"
@@ -36,7 +33,7 @@ func TestAKilledProcessLosesAndDoublesNothing(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			process := child.Spawn(t, haltVariable+"="+point, schemaVariable+"="+b.Schema, services.PostgresVariable+"="+b.URL)
+			process := consumerRole.Spawn(t, consumerArgs{URL: b.URL, Schema: b.Schema, HaltAt: point})
 			reached, err := process.ReadLine()
 			require.NoError(t, err)
 			require.Equal(t, point, reached)
@@ -52,15 +49,15 @@ func TestAKilledProcessLosesAndDoublesNothing(t *testing.T) {
 }
 
 // handleUntilKilled is the work of the child.
-func handleUntilKilled(ctx context.Context) error {
+func handleUntilKilled(ctx context.Context, args consumerArgs) error {
 	child.ExitWithParent()
 	haltAt := func(point string) {
-		if point == os.Getenv(haltVariable) {
+		if point == args.HaltAt {
 			fmt.Println(point)
 			<-ctx.Done()
 		}
 	}
-	pool, err := pgxpool.New(ctx, os.Getenv(services.PostgresVariable))
+	pool, err := pgxpool.New(ctx, args.URL)
 	if err != nil {
 		return err
 	}
@@ -68,7 +65,7 @@ func handleUntilKilled(ctx context.Context) error {
 		err := writeInvoice(ctx, tx, msg)
 		haltAt(beforeCommit)
 		return err
-	}, consumerConfig(os.Getenv(schemaVariable)))
+	}, consumerConfig(args.Schema))
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,20 +16,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/provider"
 )
 
-// childEnv makes the test binary the provider.
-const childEnv = "SEMEL_PROVIDER_CHILD"
+// providerRole makes the test binary a provider. Its arguments are the provider's flags.
+const providerRole child.Role[[]string] = "provider"
+
+func providerMain(ctx context.Context, flags []string) error {
+	return provider.Main(ctx, flags, os.Stdin, os.Stdout, os.Stderr)
+}
 
 func TestMain(m *testing.M) {
-	if os.Getenv(childEnv) != "" {
-		if err := provider.Main(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		os.Exit(0)
-	}
+	providerRole.Main(providerMain)
 	testkit.VerifyTestMain(m)
 }
 
@@ -70,8 +68,7 @@ func (b *testBundle) keeper(t *testing.T, flags ...string) *provider.Keeper {
 	t.Helper()
 	b.path = filepath.Join(t.TempDir(), "ledger.jsonl")
 	k, err := provider.Keep(func(addr string) *exec.Cmd {
-		cmd := exec.Command(os.Args[0], append([]string{"-addr", addr, "-ledger", b.path, "-attended"}, flags...)...)
-		cmd.Env = append(os.Environ(), childEnv+"=1")
+		cmd := providerRole.Command(context.Background(), append([]string{"-addr", addr, "-ledger", b.path, "-attended"}, flags...))
 		cmd.Stderr = os.Stderr
 		return cmd
 	})

@@ -19,12 +19,16 @@ import (
 	"github.com/semel-go/semel/transports/sqs/internal/sqstest"
 )
 
-// victim consumes, and kills itself at the point in VICTIM_POINT: a request's action or "handler", and its number.
-func victim(ctx context.Context) error {
+const victimRole child.Role[victimArgs] = "victim"
+
+type victimArgs struct{ Queue, Database, Schema, Point string }
+
+// victim consumes, and kills itself at args.Point: a request's action or "handler", and its number.
+func victim(ctx context.Context, args victimArgs) error {
 	child.ExitWithParent()
 	var fatal string
 	var nth int64
-	if _, err := fmt.Sscan(os.Getenv("VICTIM_POINT"), &fatal, &nth); err != nil {
+	if _, err := fmt.Sscan(args.Point, &fatal, &nth); err != nil {
 		return err
 	}
 	var passed atomic.Int64
@@ -33,7 +37,7 @@ func victim(ctx context.Context) error {
 			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		}
 	}
-	config, err := pgxpool.ParseConfig(os.Getenv("VICTIM_DATABASE"))
+	config, err := pgxpool.ParseConfig(args.Database)
 	if err != nil {
 		return err
 	}
@@ -43,8 +47,8 @@ func victim(ctx context.Context) error {
 		return err
 	}
 	defer pool.Close()
-	source := newSource(os.Getenv("VICTIM_QUEUE"), sqstest.Observe(pass), expireEarly())
-	return consume(ctx, pool, os.Getenv("VICTIM_SCHEMA"), source, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	source := newSource(args.Queue, sqstest.Observe(pass), expireEarly())
+	return consume(ctx, pool, args.Schema, source, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		defer pass("handler")
 		return effect(ctx, tx, msg)
 	})
@@ -61,8 +65,8 @@ func TestKills(t *testing.T) {
 			b.publish(t, 60, 20)
 			var victims [2]*child.Process
 			for i := range victims {
-				victims[i] = child.Spawn(t, "VICTIM_QUEUE="+b.queue.URL, "VICTIM_DATABASE="+b.URL, "VICTIM_SCHEMA="+b.Schema,
-					"VICTIM_POINT="+points[(kill+i)%len(points)])
+				point := points[(kill+i)%len(points)]
+				victims[i] = victimRole.Spawn(t, victimArgs{Queue: b.queue.URL, Database: b.URL, Schema: b.Schema, Point: point})
 			}
 			for _, p := range victims {
 				b.feedUntilExit(t, p)

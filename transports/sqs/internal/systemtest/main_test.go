@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"testing"
 	"time"
 
@@ -18,16 +17,13 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
-	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/transports/sqs"
 	"github.com/semel-go/semel/transports/sqs/internal/sqstest"
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv("VICTIM_QUEUE") != "" {
-		child.Main(victim)
-	}
+	victimRole.Main(victim)
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	m.Run()
 }
