@@ -1,11 +1,12 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"math"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"testing"
 	"time"
@@ -131,15 +132,15 @@ func (q *lastQuery) Query(_ context.Context, sql string, _ ...any) (pgx.Rows, er
 	return nil, errors.ErrUnsupported
 }
 
-// The search for blocked keys must not scan the waiting rows. SEMEL_TEST_WAITING sets their number.
+// WaitingFlag is exported because a test of package inbox_test reads it too.
+var WaitingFlag = flag.Int("waiting", 0, "the number of waiting messages (default: each test's own)")
+
+// The search for blocked keys must not scan the waiting rows. The flag -waiting sets their number.
 func TestPlans_BlockedKeys(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	waiting := 200_000
-	if n, err := strconv.Atoi(os.Getenv("SEMEL_TEST_WAITING")); err == nil {
-		waiting = n
-	}
+	waiting := cmp.Or(*WaitingFlag, 200_000)
 	db := pgtest.New(t)
 	for _, statement := range []string{
 		// Two consumers. Half of the rows have a key, one key per 100 rows. A few

@@ -1,11 +1,11 @@
 package inbox_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
-	"os"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -105,18 +105,15 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 	}
 }
 
-// Two pollers handle a long backlog of one key in order. SEMEL_TEST_BEHIND sets
+var behindFlag = flag.Int("behind", 0, "the number of messages that wait behind a failed one (default 30, or 300 among the long tests)")
+
+// Two pollers handle a long backlog of one key in order. The flag -behind sets
 // its length (make soak: 10,000).
 func TestStrict_ManyBehind(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	n := services.Size(30, 300)
-	if set := os.Getenv("SEMEL_TEST_BEHIND"); set != "" {
-		var err error
-		n, err = strconv.Atoi(set)
-		require.NoError(t, err)
-	}
+	n := cmp.Or(*behindFlag, services.Size(30, 300))
 	b := setup(t)
 	var fixed atomic.Bool
 	h := b.sequence(t, func(*handler.Message) error {

@@ -1,11 +1,10 @@
 package inbox_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -125,17 +124,14 @@ func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 
 // Messages awaiting a retry were kept in memory, and a million of
 // them crashed the process (parallel-consumer#832). They wait in the database,
-// so a poller handles due messages without extra memory. SEMEL_TEST_WAITING
+// so a poller handles due messages without extra memory. The flag -waiting
 // sets their number (make soak: a million).
 func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	services.Linux(t, "measure memory")
 
-	waiting := 40_000
-	if n, err := strconv.Atoi(os.Getenv("SEMEL_TEST_WAITING")); err == nil {
-		waiting = n
-	}
+	waiting := cmp.Or(*inbox.WaitingFlag, 40_000)
 	const due = 200
 	tests := []struct {
 		name    string

@@ -11,8 +11,8 @@ import (
 // A provider client is killed twice at each point of a call. Meanwhile the
 // provider times out after its work, resets connections, responds twice, and
 // crashes. Only some messages use idempotency keys. For the others, each call
-// creates an invoice. The client uses MaxRate, Login and StepIf. CHAOS_KILLS,
-// CHAOS_POINT and CHAOS_MUTANT work as in TestChaos.
+// creates an invoice. The client uses MaxRate, Login and StepIf. The flags -kills,
+// -point and -mutant work as in TestChaos.
 func TestChaos_Calls(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

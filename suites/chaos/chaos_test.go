@@ -2,8 +2,8 @@ package main_test
 
 import (
 	"bytes"
-	"os"
-	"strconv"
+	"cmp"
+	"flag"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,18 +14,24 @@ import (
 	"github.com/semel-go/semel/suites/chaos/wire"
 )
 
+var (
+	killsFlag  = flag.Int("kills", 0, "the number of kills (default two for each point and broker)")
+	pointFlag  = flag.String("point", "", "kill only at these comma-separated points")
+	brokerFlag = flag.String("broker", "", "use only these comma-separated brokers")
+	mutantFlag = flag.String("mutant", "", "build the child processes with this mutant")
+)
+
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
-// Consumers are killed twice at each point on each broker. CHAOS_KILLS,
-// CHAOS_POINT and CHAOS_BROKER narrow the run. CHAOS_MUTANT injects a bug (see
-// suites/mutants).
+// Consumers are killed twice at each point on each broker. The flags -kills, -point and -broker
+// narrow the run, and -mutant injects a known bug (see suites/mutants).
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	config := campaign.Config{}
 	var err error
-	config.Brokers, err = wire.Select(os.Getenv("CHAOS_BROKER"), wire.Brokers())
+	config.Brokers, err = wire.Select(*brokerFlag, wire.Brokers())
 	require.NoError(t, err)
 	for _, broker := range config.Brokers {
 		switch broker {
@@ -46,15 +52,11 @@ func TestChaos(t *testing.T) {
 func runCampaign(t *testing.T, config campaign.Config, points []wire.Point) {
 	t.Helper()
 	services.Postgres(t)
-	config.Mutant, config.Progress = os.Getenv("CHAOS_MUTANT"), t.Output()
+	config.Mutant, config.Progress = *mutantFlag, t.Output()
 	var err error
-	config.Points, err = wire.Select(os.Getenv("CHAOS_POINT"), points)
+	config.Points, err = wire.Select(*pointFlag, points)
 	require.NoError(t, err)
-	config.Kills = 2 * config.Groups()
-	if kills := os.Getenv("CHAOS_KILLS"); kills != "" {
-		config.Kills, err = strconv.Atoi(kills)
-		require.NoError(t, err)
-	}
+	config.Kills = cmp.Or(*killsFlag, 2*config.Groups())
 
 	summary, err := campaign.Run(t.Context(), config)
 

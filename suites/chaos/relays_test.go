@@ -2,7 +2,6 @@ package main_test
 
 import (
 	"bytes"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,8 +11,8 @@ import (
 	"github.com/semel-go/semel/suites/chaos/wire"
 )
 
-// Relays are killed twice at each point, on Kafka. CHAOS_POINT, CHAOS_BROKER
-// and CHAOS_MUTANT work as in TestChaos.
+// Relays are killed twice at each point, on Kafka. The flags -point, -broker
+// and -mutant work as in TestChaos.
 //
 // A relay is killed between the broker's confirmation and the mark.
 // The event is published again with the same id.
@@ -36,11 +35,11 @@ func TestChaos_Replication(t *testing.T) {
 
 func killRelays(t *testing.T, config campaign.FleetConfig) {
 	t.Helper()
-	config.Mutant, config.Progress = os.Getenv("CHAOS_MUTANT"), t.Output()
+	config.Mutant, config.Progress = *mutantFlag, t.Output()
 	var err error
-	config.Points, err = wire.Select(os.Getenv("CHAOS_POINT"), wire.RelayPoints())
+	config.Points, err = wire.Select(*pointFlag, wire.RelayPoints())
 	require.NoError(t, err)
-	config.Broker = wire.Broker(os.Getenv("CHAOS_BROKER"))
+	config.Broker = wire.Broker(*brokerFlag)
 	services.Postgres(t)
 	if config.Broker == wire.RabbitMQ {
 		services.RabbitMQ(t)

@@ -2,9 +2,9 @@ package inboxmodel_test
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -43,18 +43,17 @@ import (
 //	mixed_restore_test.go   backup and restore, and their promises
 //	mixed_kafka_test.go     Kafka with AutoRecover, in place of the queue
 //	mixed_seen_test.go      the observations of broker, handler and operator
-//	mixed_checker_test.go     the promises that those observations must keep
+//	mixed_checker_test.go   the promises that those observations must keep
 //	mixed_shadow_test.go    the checker itself, with a shadow copy in either order
 //	mixed_rest_test.go      the checker itself, with a timer that runs after the rest
 //	mixed_shrink_test.go    from a failing history to a short one
 //	progress_test.go        the seeds that ask whether a correct program keeps moving
 
-// Environment variables of the mixed test.
-const (
-	seedVariable     = "SEMEL_TEST_SEED"    // the only seed of TestMixed
-	durationVariable = "SEMEL_TEST_MIXED"   // how long TestMixed_FreshSeeds draws seeds
-	mutantVariable   = "SEMEL_TEST_MUTANT"  // a known bug for the children
-	checkerVariable  = "SEMEL_TEST_CHECKER" // the checker of progress that all fresh seeds have
+var (
+	seedFlag     = flag.String("seed", "", "the only seed that TestMixed plays")
+	mixedForFlag = flag.Duration("mixed-for", 5*time.Minute, "how long TestMixed_FreshSeeds draws new seeds")
+	checkerFlag  = flag.String("checker", "", "the checker of progress that all new seeds must have")
+	mutantFlag   = flag.String("mutant", "", "the mutant that the mixed test plays its histories against")
 )
 
 // playerRole plays one history. That history can be too long for a variable, so the child reads it from its input.
@@ -67,15 +66,15 @@ const stageCount = 12
 const longestHistory = 10 * time.Minute
 
 // TestMixed plays a few fixed seeds. The order of concurrent events differs from run to
-// run, so it plays the seed of SEMEL_TEST_SEED many times.
+// run, so it plays the seed that -seed names many times.
 func TestMixed(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
 	seeds := []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, serialEvery, 2 * serialEvery}
-	if text := os.Getenv(seedVariable); text != "" {
-		seed, err := strconv.ParseUint(text, 10, 64)
-		require.NoError(t, err, seedVariable)
+	if *seedFlag != "" {
+		seed, err := strconv.ParseUint(*seedFlag, 10, 64)
+		require.NoError(t, err, "-seed")
 		seeds = slices.Repeat([]uint64{seed}, 3*stageCount)
 	}
 	newTheatre(t, stageCount).search(t, func(played int) (uint64, bool) {
@@ -148,12 +147,10 @@ func TestMixed_SupersededWithoutID(t *testing.T) {
 func TestMixed_FreshSeeds(t *testing.T) { //nolint:paralleltest // it uses all processors
 	services.Long(t)
 
-	duration, err := time.ParseDuration(cmp.Or(os.Getenv(durationVariable), "5m"))
-	require.NoError(t, err, durationVariable)
-	checker := feature(os.Getenv(checkerVariable))
-	require.True(t, checker == "" || progressCheckers.has(checker), "%s must be one of %q", checkerVariable, progressCheckers)
+	checker := feature(*checkerFlag)
+	require.True(t, checker == "" || progressCheckers.has(checker), "-checker must be one of %q", progressCheckers)
 	th := newTheatre(t, stageCount)
-	end := time.Now().Add(duration)
+	end := time.Now().Add(*mixedForFlag)
 	th.search(t, func(int) (uint64, bool) {
 		seed := rand.Uint64()
 		for checker != "" && checkerOf(seed) != checker {
@@ -183,11 +180,11 @@ type theatre struct {
 func newTheatre(t *testing.T, stages int) *theatre {
 	t.Helper()
 	th := &theatre{stages: make(chan *testBundle, stages), program: os.Args[0]}
-	if mutant := os.Getenv(mutantVariable); mutant != "" {
-		flag, err := overlay.Flag(t.Context(), mutant, t.TempDir())
+	if *mutantFlag != "" {
+		withMutant, err := overlay.Flag(t.Context(), *mutantFlag, t.TempDir())
 		require.NoError(t, err)
 		th.program = filepath.Join(t.TempDir(), "mutated")
-		out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", flag, "-o", th.program, ".").CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", withMutant, "-o", th.program, ".").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
 	for range stages {
@@ -239,7 +236,7 @@ func (th *theatre) search(t *testing.T, next func(played int) (seed uint64, ok b
 }
 
 func repeatCommand(seed uint64) string {
-	return fmt.Sprintf("%s=%d make test-full DIR=suites/inboxmodel RUN=TestMixed", seedVariable, seed)
+	return fmt.Sprintf("SEMEL_TESTS=slow go -C suites test ./inboxmodel -count=1 -run '^TestMixed$' -seed %d", seed)
 }
 
 // request tells a child which history to play, and where.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"os"
 	"strconv"
 	"testing"
 	"time"
@@ -19,9 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// modelVariable names the environment variable for the number of scenarios per
-// ordering. make soak raises it.
-const modelVariable = "SEMEL_TEST_MODEL"
+var historiesFlag = flag.Int("histories", 0, "the number of histories that TestModel plays for each ordering (default 1, or 6 among the long tests)")
 
 // TestModel runs random sequences of deliveries, failures, crashes, decisions
 // and purges. The database must match the model after each step, and messages
@@ -34,7 +31,7 @@ func TestModel(t *testing.T) {
 	services.Slow(t)
 
 	for name, value := range map[string]string{
-		"rapid.checks":     cmp.Or(os.Getenv(modelVariable), services.Size("1", "6")),
+		"rapid.checks":     strconv.Itoa(cmp.Or(*historiesFlag, services.Size(1, 6))),
 		"rapid.seed":       strconv.FormatInt(time.Now().UnixNano(), 10),
 		"rapid.nofailfile": "true",
 	} {

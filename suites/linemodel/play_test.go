@@ -1,7 +1,7 @@
 package linemodel_test
 
 import (
-	"os"
+	"flag"
 	"testing"
 	"time"
 
@@ -9,10 +9,9 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 )
 
-const (
-	// controlVariable, if it is "1", gives both sides HeldInMemory. Each failure is then a false alarm.
-	controlVariable = "SEMEL_TEST_CONTROL"
+var controlFlag = flag.Bool("control", false, "give both sides HeldInMemory, so that each failure is a false alarm")
 
+const (
 	// A round has stepsPerRound steps. Each is a sleep of stepSleep and one commit.
 	stepsPerRound = 4
 	stepSleep     = 22 * time.Millisecond
@@ -29,7 +28,7 @@ type world struct {
 // play returns the counts of the side with HeldInMemory, and of the side with the default.
 func play(t *testing.T, h history) (memory, lines counts) {
 	held := inbox.HeldAuto
-	if os.Getenv(controlVariable) == "1" {
+	if *controlFlag {
 		held = inbox.HeldInMemory
 	}
 	w := &world{t: t, history: h, memory: newSide(t, h, inbox.HeldInMemory), lines: newSide(t, h, held)}

@@ -11,15 +11,15 @@
 //	provider_test.go  the provider and its episode
 //	journal_test.go   the fate of each message
 //	counts_test.go    the result of one side
-//	checker_test.go     the promises and their tolerances
+//	checker_test.go   the promises and their tolerances
 //
 // The tests are not parallel, because one history can use 60 connections.
 package linemodel_test
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"testing"
 
@@ -29,12 +29,9 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const (
-	// seedVariable names the first seed, and seedsVariable the number of consecutive seeds.
-	seedVariable  = "SEMEL_TEST_SEED"
-	seedsVariable = "SEMEL_TEST_SEEDS"
-
-	freshSeeds = 20
+var (
+	seedFlag  = flag.String("seed", "", "the first seed that TestRandom_FreshSeeds plays (default random)")
+	seedsFlag = flag.Uint64("seeds", 20, "the number of consecutive seeds that it plays")
 )
 
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
@@ -42,15 +39,19 @@ func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 func TestRandom_FreshSeeds(t *testing.T) {
 	services.Long(t)
 
-	first := numberIn(t, seedVariable, uint64(rand.Uint32()))
-	for i := range numberIn(t, seedsVariable, freshSeeds) {
+	first := uint64(rand.Uint32())
+	if *seedFlag != "" {
+		var err error
+		first, err = strconv.ParseUint(*seedFlag, 10, 64)
+		require.NoError(t, err, "-seed")
+	}
+	for i := range *seedsFlag {
 		seed := first + i
 		t.Run(fmt.Sprint("Seed", seed), func(t *testing.T) {
 			t.Cleanup(func() {
 				if t.Failed() {
 					t.Logf("seed %d failed. It does not fix the scheduling, so repeat it several times:\n"+
-						"%s=long %s=%[1]d %[4]s=1 go test -v -count=5 -run FreshSeeds ./suites/linemodel",
-						seed, services.TestsVariable, seedVariable, seedsVariable)
+						"SEMEL_TESTS=long go -C suites test ./linemodel -v -count=5 -run FreshSeeds -seed %[1]d -seeds 1", seed)
 				}
 			})
 			h := draw(seed)
@@ -58,15 +59,4 @@ func TestRandom_FreshSeeds(t *testing.T) {
 			compare(t, h)
 		})
 	}
-}
-
-// numberIn returns the number in an environment variable, or fallback if the variable is empty.
-func numberIn(t *testing.T, variable string, fallback uint64) uint64 {
-	text := os.Getenv(variable)
-	if text == "" {
-		return fallback
-	}
-	n, err := strconv.ParseUint(text, 10, 64)
-	require.NoError(t, err, variable)
-	return n
 }

@@ -221,7 +221,7 @@ func catalogue() []mutant {
 			archives("object-written"),
 		}},
 		{"no-lock", []proof{ // writers insert without locking the aggregate
-			{pkg: "./suites/chaos", test: "TestChaos_Relays", env: []string{"CHAOS_POINT=after-read"}, shows: `(?m)CHAOS broker=.* reordered=[1-9]`},
+			{pkg: "./suites/chaos", test: "TestChaos_Relays", flags: []string{"-point=after-read"}, shows: `(?m)CHAOS broker=.* reordered=[1-9]`},
 		}},
 	}
 }

@@ -70,12 +70,14 @@ func module(t *testing.T) *builder {
 		"mutated_test.go": `package mutated
 
 import (
-	"os"
+	"flag"
 	"testing"
 )
 
+var mutant = flag.String("mutant", "", "")
+
 func TestSees(t *testing.T) {
-	if answer() != 42 || os.Getenv("MUTATED") != "" {
+	if answer() != 42 || *mutant == "broken" {
 		t.Fatalf("answers %d", answer())
 	}
 }
@@ -107,12 +109,13 @@ func TestProve(t *testing.T) {
 	}{
 		{name: "Caught", proof: proof{pkg: ".", test: "TestSees"}},
 		{name: "CaughtForTheRightReason", proof: proof{pkg: ".", test: "TestSees", shows: `answers 41`}},
-		{name: "CaughtInAChild", proof: proof{pkg: ".", test: "TestSees", mutantEnv: "MUTATED", shows: `answers 42`}},
+		{name: "CaughtInAChild", proof: proof{pkg: ".", test: "TestSees", buildsChildren: true, shows: `answers 42`}},
 		{name: "WrongReason", proof: proof{pkg: ".", test: "TestSees", shows: `answers 40`}, want: "TestSees failed, but not with answers 40"},
 		{name: "NotCaught", proof: proof{pkg: ".", test: "TestBlind"}, want: "TestBlind passes with the mutant"},
 		{name: "FailsAnyway", proof: proof{pkg: ".", test: "TestFails"}, want: "TestFails fails without a mutant too"},
 		{name: "Skipped", proof: proof{pkg: ".", test: "TestSkipped"}, want: "it was skipped"},
 		{name: "NoSuchTest", proof: proof{pkg: ".", test: "TestNowhere"}, want: "no such test"},
+		{name: "NoSuchSubtest", proof: proof{pkg: ".", test: "TestBlind/Nowhere"}, want: "no such test"},
 		{name: "DoesNotCompile", proof: proof{pkg: "./other", test: "TestOther"}, want: "TestOther did not run"},
 	}
 	for _, tt := range tests {

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,13 +16,13 @@ import (
 
 // proof is a test that must fail with a mutant and pass without.
 type proof struct {
-	pkg  string
-	test string // TestName or TestName/Subtest
-	env  []string
+	pkg   string
+	test  string   // TestName or TestName/Subtest
+	flags []string // of the test package
 
-	// mutantEnv, if set, is the variable that selects the mutant for child
-	// processes. Otherwise the test itself is built with the mutant.
-	mutantEnv string
+	// buildsChildren means that the test gets the flag -mutant, and builds its child
+	// processes with that mutant. Otherwise the test itself is built with the mutant.
+	buildsChildren bool
 
 	// shows, if set, must match the output, which confirms that the test failed
 	// for the right reason.
@@ -44,8 +45,8 @@ func progress(checker, promise string) proof {
 // not be 0.
 func chaos(broker, point string, kills int, counter string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos", mutantEnv: "CHAOS_MUTANT",
-		env:   []string{"CHAOS_BROKER=" + broker, "CHAOS_POINT=" + point, "CHAOS_KILLS=" + strconv.Itoa(kills)},
+		pkg: "./suites/chaos", test: "TestChaos", buildsChildren: true,
+		flags: []string{"-broker=" + broker, "-point=" + point, "-kills=" + strconv.Itoa(kills)},
 		shows: `(?m)CHAOS kills=.* ` + counter + `=[1-9]`,
 	}
 }
@@ -54,8 +55,8 @@ func chaos(broker, point string, kills int, counter string) proof {
 // be 0.
 func relays(point, counter string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos_Relays", mutantEnv: "CHAOS_MUTANT",
-		env:   []string{"CHAOS_POINT=" + point},
+		pkg: "./suites/chaos", test: "TestChaos_Relays", buildsChildren: true,
+		flags: []string{"-point=" + point},
 		shows: `(?m)CHAOS broker=.* ` + counter + `=[1-9]`,
 	}
 }
@@ -64,8 +65,8 @@ func relays(point, counter string) proof {
 // must not be 0.
 func clients(point string, kills int, counter string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos_Calls", mutantEnv: "CHAOS_MUTANT",
-		env:   []string{"CHAOS_POINT=" + point, "CHAOS_KILLS=" + strconv.Itoa(kills)},
+		pkg: "./suites/chaos", test: "TestChaos_Calls", buildsChildren: true,
+		flags: []string{"-point=" + point, "-kills=" + strconv.Itoa(kills)},
 		shows: `(?m)CHAOS kills=.* ` + counter + `=[1-9]`,
 	}
 }
@@ -74,15 +75,15 @@ func clients(point string, kills int, counter string) proof {
 // then be lost.
 func archives(point string) proof {
 	return proof{
-		pkg: "./suites/chaos", test: "TestChaos_Archive", mutantEnv: "CHAOS_MUTANT",
-		env:   []string{"CHAOS_POINT=" + point},
+		pkg: "./suites/chaos", test: "TestChaos_Archive", buildsChildren: true,
+		flags: []string{"-point=" + point},
 		shows: `(?m)CHAOS kills=.* lost=[1-9]`,
 	}
 }
 
 // String identifies the proof. Proofs with equal names share one run without a
 // mutant.
-func (p proof) String() string { return strings.Join(append([]string{p.pkg, p.test}, p.env...), " ") }
+func (p proof) String() string { return strings.Join(append([]string{p.pkg, p.test}, p.flags...), " ") }
 
 // passes returns an error unless the proof passes without a mutant.
 func (p proof) passes(ctx context.Context, b *builder) error {
@@ -95,18 +96,17 @@ func (p proof) passes(ctx context.Context, b *builder) error {
 // catches returns an error unless the proof catches the mutant. A build error, a
 // skip, or a failure for another reason does not count.
 func (p proof) catches(ctx context.Context, b *builder, m mutant) error {
-	builtWith, env := m, []string(nil)
-	if p.mutantEnv != "" {
-		builtWith, env = mutant{}, []string{p.mutantEnv + "=" + m.name}
+	builtWith, flags := m, []string(nil)
+	if p.buildsChildren {
+		builtWith, flags = mutant{}, []string{"-mutant=" + m.name}
 	}
-	failed := regexp.MustCompile(`(?m)^\s*--- FAIL: ` + p.test + `\b`)
 	var missed error
 	for range tries {
-		out, err := p.run(ctx, b, builtWith, env)
+		out, err := p.run(ctx, b, builtWith, flags)
 		switch {
 		case err == nil:
 			missed = fmt.Errorf("%s passes with the mutant", p.test)
-		case !failed.MatchString(out):
+		case !p.endedWith("FAIL", out):
 			return fmt.Errorf("%s did not run: %w\n%s", p.test, err, out)
 		case p.shows != "" && !regexp.MustCompile(p.shows).MatchString(out):
 			missed = fmt.Errorf("%s failed, but not with %s\n%s", p.test, p.shows, out)
@@ -119,23 +119,27 @@ func (p proof) catches(ctx context.Context, b *builder, m mutant) error {
 
 // run runs the test with all services required, and checks that it was not
 // skipped.
-func (p proof) run(ctx context.Context, tests *builder, m mutant, env []string) (out string, err error) {
+func (p proof) run(ctx context.Context, tests *builder, m mutant, flags []string) (out string, err error) {
 	binary, err := tests.binary(ctx, p.pkg, m)
 	if err != nil {
 		return "", err
 	}
 	pattern := "^" + strings.ReplaceAll(p.test, "/", "$/^") + "$"
-	cmd := exec.CommandContext(ctx, binary, "-test.v", "-test.failfast", "-test.timeout=3m", "-test.run="+pattern)
+	args := []string{"-test.v", "-test.failfast", "-test.timeout=3m", "-test.run=" + pattern}
+	cmd := exec.CommandContext(ctx, binary, slices.Concat(args, p.flags, flags)...)
 	cmd.Dir = filepath.Join(tests.root, p.pkg)
 	cmd.Env = append(cmd.Environ(), "SEMEL_SERVICES=required", services.TestsVariable+"=long")
 	cmd.Env = append(cmd.Env, services.BatchVariable+"="+strconv.Itoa(max(services.MaxBatch(), 1))) // one size for each run
-	cmd.Env = append(cmd.Env, p.env...)
-	cmd.Env = append(cmd.Env, env...)
 	var b bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &b, &b
 	err = cmd.Run()
-	if err == nil && !regexp.MustCompile(`--- PASS: `+p.test+` `).Match(b.Bytes()) {
-		err = fmt.Errorf("%s did not run: it was renamed or skipped", p.test)
+	if err == nil && !p.endedWith("PASS", b.String()) {
+		err = fmt.Errorf("%s: there is no such test, or it was skipped", p.test)
 	}
 	return b.String(), err
+}
+
+// endedWith reports whether the verbose output of a run has the result PASS or FAIL for the test.
+func (p proof) endedWith(result, out string) bool {
+	return regexp.MustCompile(`(?m)^\s*--- ` + result + `: ` + regexp.QuoteMeta(p.test) + ` \(`).MatchString(out)
 }

@@ -1,7 +1,7 @@
 package relaymodel_test
 
 import (
-	"os"
+	"flag"
 	"os/exec"
 	"strings"
 	"testing"
@@ -12,16 +12,16 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const mutantVariable = "SEMEL_TEST_MUTANT"
+var mutantFlag = flag.String("mutant", "", "the mutant that TestMutant builds the relay with")
 
 // TestMutant measures the random test itself. It builds the relay with a known bug, and counts
 // the fresh seeds that find it.
 func TestMutant(t *testing.T) {
 	t.Parallel()
 
-	name := os.Getenv(mutantVariable)
+	name := *mutantFlag
 	if name == "" {
-		t.Skipf("set %s to the name of a mutant", mutantVariable)
+		t.Skip("use -mutant to name a mutant")
 	}
 	withMutant, err := overlay.Flag(t.Context(), name, t.TempDir())
 	require.NoError(t, err)

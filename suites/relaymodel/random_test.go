@@ -11,14 +11,14 @@
 //	lease_test.go    the two ways to lose a lease
 //	broker_test.go   the publisher and its results
 //	rabbitmq_test.go the real publisher behind it, for some seeds
-//	checker_test.go    the promises
-//	mutant_test.go    counts the seeds that find a known bug
+//	checker_test.go  the promises
+//	mutant_test.go   counts the seeds that find a known bug
 package relaymodel_test
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"testing"
@@ -32,11 +32,10 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const (
-	// seedVariable names the only seed of TestRandom.
-	seedVariable = "SEMEL_TEST_SEED"
+var seedFlag = flag.String("seed", "", "the only seed that TestRandom plays")
 
-	// repeats is how often that seed is played. A seed fixes the steps, but not the timing of the relays.
+const (
+	// repeats is how often the seed of -seed is played. A seed fixes the steps, but not the timing of the relays.
 	repeats = 12
 
 	freshSeeds = 40
@@ -52,9 +51,9 @@ func TestRandom(t *testing.T) {
 	services.Slow(t)
 
 	seeds := fixedSeeds()
-	if text := os.Getenv(seedVariable); text != "" {
-		seed, err := strconv.ParseUint(text, 10, 64)
-		require.NoError(t, err, seedVariable)
+	if *seedFlag != "" {
+		seed, err := strconv.ParseUint(*seedFlag, 10, 64)
+		require.NoError(t, err, "-seed")
 		seeds = slices.Repeat([]uint64{seed}, repeats)
 	}
 	playSeeds(t, seeds)
@@ -82,8 +81,8 @@ func playSeeds(t *testing.T, seeds []uint64) {
 			h := draw(seed)
 			t.Cleanup(func() {
 				if t.Failed() {
-					t.Logf("seed %d failed with %+v\nrepeat it: %s=%[1]d go test -count=1 -run '^TestRandom$' ./suites/relaymodel",
-						seed, h.settings, seedVariable)
+					t.Logf("seed %d failed with %+v\nrepeat it: "+
+						"SEMEL_TESTS=slow go -C suites test ./relaymodel -count=1 -run '^TestRandom$' -seed %[1]d", seed, h.settings)
 				}
 			})
 			server, err := template.Copy(t.Context())

@@ -2,8 +2,8 @@ package systemtest_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
-	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,9 +19,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// churnVariable sets the duration of the churn, usually minutes. Each temporary
-// member then stays for five seconds.
-const churnVariable = "SEMEL_TEST_CHURN"
+var churnFlag = flag.Duration("churn", 0, "how long members join and leave; each then stays for five seconds (default: five members stay for a second each)")
 
 // churn holds the minimum number of temporary members, the total duration, and
 // the stay of each.
@@ -33,14 +31,11 @@ type churn struct {
 
 func churnTime(t *testing.T) churn {
 	t.Helper()
-	text := os.Getenv(churnVariable)
-	if text == "" {
+	if *churnFlag == 0 {
 		return churn{guests: 5, guestTime: time.Second}
 	}
-	d, err := time.ParseDuration(text)
-	require.NoError(t, err, churnVariable)
-	require.GreaterOrEqual(t, d, 20*time.Second, "%s: too short for members that stay for five seconds", churnVariable)
-	return churn{guests: 2, lasts: d, guestTime: 5 * time.Second}
+	require.GreaterOrEqual(t, *churnFlag, 20*time.Second, "-churn is too short for members that stay for five seconds")
+	return churn{guests: 2, lasts: *churnFlag, guestTime: 5 * time.Second}
 }
 
 // A member joined and left every few seconds under load, with retries

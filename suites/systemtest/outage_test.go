@@ -3,7 +3,7 @@ package systemtest_test
 import (
 	"context"
 	"errors"
-	"os"
+	"flag"
 	"sync"
 	"testing"
 	"time"
@@ -21,19 +21,12 @@ import (
 // connections, and two stay free.
 const workers = 8
 
-// outageVariable sets the duration of the outage: a minute in a long run.
-const outageVariable = "SEMEL_TEST_OUTAGE"
+var outageFlag = flag.Duration("outage", 4*time.Second, "how long the database is unavailable")
 
 func outageTime(t *testing.T) time.Duration {
 	t.Helper()
-	text := os.Getenv(outageVariable)
-	if text == "" {
-		return 4 * time.Second
-	}
-	d, err := time.ParseDuration(text)
-	require.NoError(t, err, outageVariable)
-	require.GreaterOrEqual(t, d, 2*time.Second, "%s: must last several commit intervals", outageVariable)
-	return d
+	require.GreaterOrEqual(t, *outageFlag, 2*time.Second, "-outage must last several commit intervals")
+	return *outageFlag
 }
 
 // PostgreSQL was unavailable for a minute under load. Consumers

@@ -1,6 +1,7 @@
 package outboxstore
 
 import (
+	"flag"
 	"os"
 	"testing"
 
@@ -10,6 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
+
+var _ = flag.Int("published", 0, "ignored; make soak passes the same flags to this package and to the relay")
 
 // Operator queries must not scan published rows. A purge reads only the blocks
 // of its batch.

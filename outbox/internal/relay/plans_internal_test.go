@@ -1,7 +1,7 @@
 package relay
 
 import (
-	"os"
+	"flag"
 	"strconv"
 	"testing"
 
@@ -12,17 +12,16 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
+var publishedFlag = flag.Int("published", 500_000, "the number of published events in the outbox")
+
 // A relay runs these statements for every batch or every half second. None may
-// read published rows, with a custom or a generic plan. SEMEL_TEST_PUBLISHED
+// read published rows, with a custom or a generic plan. The flag -published
 // sets their number (make soak: 5 million).
 func TestPlans_BesidePublishedRows(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	published := 500_000
-	if n, err := strconv.Atoi(os.Getenv("SEMEL_TEST_PUBLISHED")); err == nil {
-		published = n
-	}
+	published := *publishedFlag
 	db := pgtest.New(t)
 	for _, statement := range []string{
 		`INSERT INTO outbox (id, aggregatetype, aggregateid, type, published_at)
