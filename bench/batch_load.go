@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,11 +14,12 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/child"
 )
 
 const (
-	// spinArgument selects the child process that only uses a processor.
-	spinArgument = "spin"
+	// spinRole is the child process that only uses a processor.
+	spinRole child.Role[struct{}] = "spin"
 
 	// busyLoops is the number of such processes in batch.beside_busy_loops.
 	busyLoops = 2
@@ -33,12 +33,8 @@ const (
 
 // batchBesideBusyLoops is batchAgainstInline while other processes compete for the processors.
 func (b *bench) batchBesideBusyLoops(ctx context.Context) (result, error) {
-	program, err := os.Executable()
-	if err != nil {
-		return result{}, err
-	}
 	for range busyLoops {
-		cmd := exec.CommandContext(ctx, program, spinArgument)
+		cmd := spinRole.Command(ctx, struct{}{})
 		stdin, err := cmd.StdinPipe()
 		if err != nil {
 			return result{}, err

@@ -17,18 +17,30 @@ import (
 // measured. Its memory stops growing after the first seconds.
 const memoryRounds = 6
 
-// watchChild runs this program with the given argument and stops it by closing
+// runAsChild does the work of a child process, if this process was started as one.
+func runAsChild(ctx context.Context, stdout, stderr io.Writer) (isChild bool, err error) {
+	if args, ok := consumeRole.Args(); ok {
+		return true, consumeAsChild(ctx, args, stdout)
+	}
+	if schema, ok := workRole.Args(); ok {
+		return true, workAsChild(ctx, schema, stdout)
+	}
+	if args, ok := replicaRole.Args(); ok {
+		return true, replicaAsChild(ctx, args, stdout)
+	}
+	if args, ok := roundsRole.Args(); ok {
+		return true, roundsAsChild(ctx, args, stdout, stderr)
+	}
+	if _, ok := spinRole.Args(); ok {
+		return true, spinAsChild(ctx)
+	}
+	return false, nil
+}
+
+// watchChild runs the command of a child process, and stops it by closing
 // its input. It returns the child's peak memory in MiB and the number of
 // handled messages.
-func (b *bench) watchChild(ctx context.Context, argument string, env ...string) (peak float64, handled int, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	program, err := os.Executable()
-	if err != nil {
-		return 0, 0, err
-	}
-	cmd := exec.CommandContext(ctx, program, argument)
-	cmd.Env = append(os.Environ(), env...)
+func (b *bench) watchChild(cmd *exec.Cmd) (peak float64, handled int, err error) {
 	cmd.Stderr = b.stderr
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -45,7 +57,7 @@ func (b *bench) watchChild(ctx context.Context, argument string, env ...string) 
 	defer stop.Stop()
 	var kilobytes float64
 	if _, err := fmt.Fscan(bufio.NewReader(stdout), &kilobytes, &handled); err != nil {
-		cancel()
+		_ = cmd.Process.Kill() // it may have ended
 		return 0, 0, errors.Join(fmt.Errorf("read the child's result: %w", err), cmd.Wait())
 	}
 	return kilobytes / 1024, handled, cmd.Wait()

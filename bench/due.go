@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -14,10 +13,11 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/child"
 )
 
-// workArgument selects the child process that runs Inbox.Work.
-const workArgument = "work"
+// workRole is the child process that runs Inbox.Work. Its argument is the schema.
+const workRole child.Role[string] = "work"
 
 // dueEvery is the interval at which messages become due.
 const dueEvery = 10 * time.Millisecond
@@ -74,7 +74,7 @@ func (b *bench) inboxMemory(ctx context.Context) (result, error) {
 	if err := db.addDue(ctx, memoryRounds*b.round); err != nil {
 		return result{}, err
 	}
-	peak, handled, err := b.watchChild(ctx, workArgument, schemaVariable+"="+db.schema)
+	peak, handled, err := b.watchChild(workRole.Command(ctx, db.schema))
 	if err != nil {
 		return result{}, err
 	}
@@ -91,8 +91,8 @@ func (b *bench) inboxMemory(ctx context.Context) (result, error) {
 }
 
 // workAsChild is the child process of inboxMemory.
-func workAsChild(ctx context.Context, stdout io.Writer) error {
-	db := &database{schema: os.Getenv(schemaVariable)}
+func workAsChild(ctx context.Context, schema string, stdout io.Writer) error {
+	db := &database{schema: schema}
 	pool, err := newPool(ctx, db.schema, workers, nil)
 	if err != nil {
 		return err

@@ -30,19 +30,8 @@ func main() {
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (err error) {
-	if len(args) > 0 {
-		switch args[0] {
-		case consumeArgument:
-			return consumeAsChild(ctx, stdout)
-		case replicaArgument:
-			return replicaAsChild(ctx, stdout)
-		case roundsArgument:
-			return roundsAsChild(ctx, args[1:], stdout, stderr)
-		case spinArgument:
-			return spinAsChild(ctx)
-		case workArgument:
-			return workAsChild(ctx, stdout)
-		}
+	if isChild, err := runAsChild(ctx, stdout, stderr); isChild {
+		return err
 	}
 	b, err := configure(args, stdout, stderr)
 	if err != nil {

@@ -10,16 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The argument and the environment variables of the child process.
-const (
-	consumeArgument = "consume"
-	schemaVariable  = "SEMEL_BENCH_SCHEMA"
-	topicVariable   = "SEMEL_BENCH_TOPIC"
-	groupVariable   = "SEMEL_BENCH_GROUP"
-)
+// consumeRole is the child process that consumes a topic.
+const consumeRole child.Role[consumeArgs] = "consume"
+
+type consumeArgs struct{ Schema, Topic, Group string }
 
 // memory measures the peak memory of a process that consumes a topic with far
 // more messages than fit in its memory.
@@ -36,7 +34,7 @@ func (b *bench) memory(ctx context.Context) (result, error) {
 		}
 		left -= n
 	}
-	peak, handled, err := b.watchChild(ctx, consumeArgument, schemaVariable+"="+db.schema, topicVariable+"="+t.name, groupVariable+"="+t.group())
+	peak, handled, err := b.watchChild(consumeRole.Command(ctx, consumeArgs{Schema: db.schema, Topic: t.name, Group: t.group()}))
 	if err != nil {
 		return result{}, err
 	}
@@ -53,8 +51,8 @@ func (b *bench) memory(ctx context.Context) (result, error) {
 }
 
 // consumeAsChild is the child process of memory.
-func consumeAsChild(ctx context.Context, stdout io.Writer) error {
-	db := &database{schema: os.Getenv(schemaVariable)}
+func consumeAsChild(ctx context.Context, args consumeArgs, stdout io.Writer) error {
+	db := &database{schema: args.Schema}
 	pool, err := newPool(ctx, db.schema, workers, nil)
 	if err != nil {
 		return err
@@ -65,7 +63,7 @@ func consumeAsChild(ctx context.Context, stdout io.Writer) error {
 		return err
 	}
 	src := kafka.NewSource(
-		kafka.SourceConfig{Group: os.Getenv(groupVariable), Topics: []string{os.Getenv(topicVariable)}, Logger: silent()},
+		kafka.SourceConfig{Group: args.Group, Topics: []string{args.Topic}, Logger: silent()},
 		kgo.SeedBrokers(strings.Split(os.Getenv(brokersVariable), ",")...))
 	return asChild(ctx, stdout, func(ctx context.Context) (int64, error) {
 		err := in.Run(ctx, src)

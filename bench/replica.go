@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"time"
@@ -19,20 +18,21 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/outbox/replication"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-const (
-	// replicaArgument selects the child process that runs one part of a service.
-	replicaArgument = "replica"
+// replicaRole is the child process that runs one part of a service.
+const replicaRole child.Role[replicaArgs] = "replica"
 
-	// partVariable names the [part] that a child process runs.
-	partVariable = "SEMEL_BENCH_PART"
+type replicaArgs struct {
+	Part          part
+	Schema, Topic string
+}
 
-	replicaWorkers = 4
-)
+const replicaWorkers = 4
 
 // part is a kind of work that a replica takes over from a dead one.
 type part string
@@ -137,12 +137,7 @@ func runService(ctx context.Context, pool *pgxpool.Pool, cfg semel.Config, task 
 
 // startChild runs r in a child process, and returns when that has work. Calling kill sends it SIGKILL.
 func (r replica) startChild(ctx context.Context) (kill func(), err error) {
-	program, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	cmd := exec.CommandContext(ctx, program, replicaArgument)
-	cmd.Env = append(os.Environ(), partVariable+"="+string(r.part), schemaVariable+"="+r.schema, topicVariable+"="+r.topic)
+	cmd := replicaRole.Command(ctx, replicaArgs{Part: r.part, Schema: r.schema, Topic: r.topic})
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	if _, err := cmd.StdinPipe(); err != nil { // the child ends with its input, and so with this process
@@ -167,9 +162,9 @@ func (r replica) startChild(ctx context.Context) (kill func(), err error) {
 }
 
 // replicaAsChild prints a line when it has work. It finishes no leased message, so a kill always leaves some.
-func replicaAsChild(ctx context.Context, stdout io.Writer) error {
+func replicaAsChild(ctx context.Context, args replicaArgs, stdout io.Writer) error {
 	hasWork := sync.OnceFunc(func() { fmt.Fprintln(stdout) })
-	r := replica{part: part(os.Getenv(partVariable)), schema: os.Getenv(schemaVariable), topic: os.Getenv(topicVariable)}
+	r := replica{part: args.Part, schema: args.Schema, topic: args.Topic}
 	r.onWork = func(ctx context.Context) {
 		hasWork()
 		if !r.part.isDivided() {

@@ -9,12 +9,18 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+
+	"github.com/semel-go/semel/internal/testkit/child"
 )
 
-// roundsArgument selects the child process that measures rounds on request. It
-// is followed by the name of a benchmark and the parent's flags. Each byte of
+// roundsRole is the child process that measures rounds on request. Each byte of
 // input requests one round, and the child replies with a sample.
-const roundsArgument = "rounds"
+const roundsRole child.Role[roundsArgs] = "rounds"
+
+type roundsArgs struct {
+	Benchmark string
+	Flags     []string // those of the parent
+}
 
 // sample is the result of one round of Semel's side.
 type sample struct {
@@ -33,7 +39,8 @@ type roundClient struct {
 }
 
 func (b *bench) startRoundClient(ctx context.Context, build build, name string) (*roundClient, error) {
-	cmd := exec.CommandContext(ctx, build.program, append([]string{roundsArgument, name}, b.args...)...)
+	cmd := roundsRole.Command(ctx, roundsArgs{Benchmark: name, Flags: b.args})
+	cmd.Path = build.program
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets the child drop its schema
 	cmd.Stderr = b.stderr
 	stdin, err := cmd.StdinPipe()
@@ -70,13 +77,13 @@ type roundServer struct {
 	done     bool // the parent has closed the input
 }
 
-func roundsAsChild(ctx context.Context, args []string, stdout, stderr io.Writer) error {
+func roundsAsChild(ctx context.Context, args roundsArgs, stdout, stderr io.Writer) error {
 	all := benchmarks()
-	i := slices.IndexFunc(all, func(m benchmark) bool { return len(args) > 0 && m.name == args[0] })
+	i := slices.IndexFunc(all, func(m benchmark) bool { return m.name == args.Benchmark })
 	if i < 0 {
-		return fmt.Errorf("%s needs the name of a benchmark", roundsArgument)
+		return fmt.Errorf("unknown benchmark %q", args.Benchmark)
 	}
-	b, err := configure(args[1:], stdout, stderr)
+	b, err := configure(args.Flags, stdout, stderr)
 	if err != nil {
 		return err
 	}
