@@ -175,7 +175,7 @@ chaos: services-up ## kill processes at every crash point (N=300 POINT=)
 clusters: services-up ## fail real servers over under load (RUN=)
 	@scripts/pgbouncer.sh
 	@scripts/versions.sh fetch 18
-	@$(with_services) SEMEL_TESTS=slow SEMEL_TEST_CLUSTERS=1 go -C suites/clusters test -vet=off -count=1 -timeout 2h -run '$(RUN)'
+	@$(with_services) SEMEL_TESTS=slow go -C suites/clusters test -vet=off -count=1 -timeout 2h -run '$(RUN)' -clusters
 
 # The soak first runs, at full size, the tests that other targets scale down.
 .PHONY: soak

@@ -2,6 +2,7 @@ package outbox_test
 
 import (
 	"context"
+	"flag"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -20,8 +21,7 @@ import (
 	"github.com/semel-go/semel/outbox/replication"
 )
 
-// engineVariable makes the relays of all tests follow the log.
-const engineVariable = "SEMEL_TEST_REPLICATION"
+var replicationFlag = flag.Bool("replication", false, "make the relays of all tests follow the log")
 
 // The relay's tests run again with the replication engine. They need many slots, so
 // a child process runs them on a server of their own.
@@ -37,8 +37,8 @@ func TestEngine_Conformance(t *testing.T) {
 	names := services.Size(sample, all)
 	pattern := "^Test(" + strings.Join(names, "|") + ")"
 	const ofPolling = `^TestRelay_(CommitBehindARead)$` // these tests wait for a particular read of the table
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.parallel=4", "-test.run="+pattern, "-test.skip="+ofPolling)
-	child.Env = append(os.Environ(), engineVariable+"=1", services.PostgresVariable+"="+server.URL())
+	child := exec.CommandContext(t.Context(), os.Args[0], "-replication", "-test.v", "-test.parallel=4", "-test.run="+pattern, "-test.skip="+ofPolling)
+	child.Env = append(os.Environ(), services.PostgresVariable+"="+server.URL())
 
 	out, err := child.CombinedOutput()
 
@@ -56,10 +56,10 @@ func TestEngine_Conformance(t *testing.T) {
 	t.Logf("%d tests passed, %d events came from the log", len(regexp.MustCompile(`(?m)^--- PASS`).FindAll(out, -1)), fromLog)
 }
 
-// useEngine sets the engine if engineVariable asks for it. The result waits for the
+// useEngine sets the engine if -replication asks for it. The result waits for the
 // engine's slot, but not for long: an open transaction of the test delays the slot.
 func useEngine(cfg *outbox.RelayConfig) (await func()) {
-	if os.Getenv(engineVariable) == "" {
+	if !*replicationFlag {
 		return func() {}
 	}
 	e := observedEngine{connected: make(chan struct{}, 1)}

@@ -132,7 +132,7 @@ copy_programs() {
 
 # run_program runs test $1 of the manual, which builds its program in the current module.
 run_program() {
-	SEMEL_TEST_MODULE=$PWD quietly env -C "$checkout/suites/docs" SEMEL_TESTS=slow "$tmp/docs.test" -test.v -test.run "^$1\$"
+	quietly env -C "$checkout/suites/docs" SEMEL_TESTS=slow "$tmp/docs.test" -module "$PWD" -test.v -test.run "^$1\$"
 	grep -q "^--- PASS: $1 " "$tmp/log" || fail "$1 did not run: $(cat "$tmp/log")"
 }
 

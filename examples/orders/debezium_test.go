@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -32,8 +33,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// debeziumVariable holds the class path that scripts/debezium.sh prints.
-const debeziumVariable = "SEMEL_TEST_DEBEZIUM"
+var debeziumFlag = flag.String("debezium", "", "the class path that scripts/debezium.sh prints")
 
 const heartbeatTopic = "__debezium-heartbeat.semel"
 
@@ -43,7 +43,7 @@ const heartbeatTopic = "__debezium-heartbeat.semel"
 // The manual started the connector before the relay, so version 2 overtook
 // version 1. With its present steps, the versions arrive in order.
 func TestDebezium(t *testing.T) {
-	if os.Getenv(debeziumVariable) == "" {
+	if *debeziumFlag == "" {
 		t.Skip("needs Debezium: run '.ci/run test-debezium'")
 	}
 	const interchanges, ordersEach, events = 100, 100, 10_000
@@ -223,7 +223,7 @@ func (d *debezium) start(t *testing.T) (kill func()) {
 	log, err := os.OpenFile(filepath.Join(d.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	require.NoError(t, err)
 	java := exec.Command("java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", os.Getenv(debeziumVariable),
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", *debeziumFlag,
 		"Publish", filepath.Join(d.dir, "connector.properties"), strings.Join(d.Kafka.Brokers, ","), d.suffix)
 	java.Stdout, java.Stderr = log, log
 	stdin, err := java.StdinPipe() // the connector exits when this process dies

@@ -2,6 +2,7 @@ package alerts_test
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -20,10 +21,12 @@ import (
 
 const rulesFile = "../../telemetry/prometheus/alerts.yml"
 
+var prometheusFlag = flag.Bool("prometheus", false, "run the tests, which need prometheus and promtool")
+
 // tool finds a program where scripts/prometheus.sh puts it, or in PATH.
 func tool(t *testing.T, name string) string {
 	t.Helper()
-	if os.Getenv("SEMEL_TEST_ALERTS") == "" {
+	if !*prometheusFlag {
 		t.Skip("it needs Prometheus: run '.ci/run test-alerts'")
 	}
 	path, err := exec.LookPath("../../.services/tools/" + name)

@@ -1,6 +1,7 @@
 package clusters_test
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"sync"
@@ -8,8 +9,7 @@ import (
 	"testing"
 )
 
-// runVariable turns the situations on if it is "1". "make clusters" sets it.
-const runVariable = "SEMEL_TEST_CLUSTERS"
+var clustersFlag = flag.Bool("clusters", false, "run the situations, as make clusters does")
 
 // finished counts the situations that have printed their count.
 var finished atomic.Int64
@@ -19,7 +19,7 @@ var begun sync.Map
 
 func TestMain(m *testing.M) {
 	status := m.Run()
-	if status == 0 && os.Getenv(runVariable) == "1" && finished.Load() == 0 {
+	if status == 0 && *clustersFlag && finished.Load() == 0 {
 		fmt.Println("no situation ran: RUN matches none, or all were skipped")
 		status = 1
 	}
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 // its own before [start] calls it first.
 func situation(t *testing.T) {
 	t.Helper()
-	if os.Getenv(runVariable) != "1" {
+	if !*clustersFlag {
 		t.Skip("a situation: run 'make clusters'")
 	}
 	if _, again := begun.LoadOrStore(t, true); again {

@@ -1,7 +1,7 @@
 package docs_test
 
 import (
-	"cmp"
+	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -65,12 +65,14 @@ func readmeProgram(t *testing.T) string {
 	return snippets[0]
 }
 
+// scripts/install.sh sets this flag to a module that has installed Semel.
+var moduleFlag = flag.String("module", ".", "the folder of the module in which the manual's programs are built")
+
 func buildProgram(t *testing.T, source string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "program")
 	require.NoError(t, os.WriteFile(program+".go", []byte(source), 0o600))
-	module := cmp.Or(os.Getenv("SEMEL_TEST_MODULE"), ".") // scripts/install.sh names a module that has installed Semel
-	out, err := command(t, "", "go", "build", "-C", module, "-o", program, program+".go").CombinedOutput()
+	out, err := command(t, "", "go", "build", "-C", *moduleFlag, "-o", program, program+".go").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program
 }
