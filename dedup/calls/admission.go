@@ -37,6 +37,9 @@ type admission struct {
 	// demandsKey holds back the first write, unless a header has that key: see missingkey.go.
 	demandsKey bool
 
+	// followsUnknown is set if the try has found the call with an unknown outcome.
+	followsUnknown bool
+
 	// followsRun is set if the try has run another function before, such as [Options.WasItDone].
 	followsRun bool
 
@@ -294,3 +297,6 @@ func (a *admission) NoteRateLimit(limit request.RateLimit) {
 
 // RateLimitNeedsOperator implements [request.Admission].
 func (a *admission) RateLimitNeedsOperator() bool { return a.needsOperator != nil && a.needsOperator() }
+
+// FollowsRequest implements [request.Admission].
+func (a *admission) FollowsRequest() bool { return a.followsUnknown || a.resent() }

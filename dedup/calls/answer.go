@@ -41,6 +41,9 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 		t.outcome = t.notSent(err)
 	case errors.Is(err, handler.ErrCallUnknown):
 		t.outcome = t.unknown(err)
+	case request.IsUnusable(err):
+		// The provider has reported a success. A No would contradict that, so it needs an operator too.
+		l.clarify(ctx, t, err, t.unknown(err))
 	case refused && t.opts.IsDuplicate != nil && t.opts.IsDuplicate(err):
 		// The provider has seen this request before. A No would contradict that, so it needs an operator too.
 		reason := fmt.Errorf("the provider reports a duplicate: %w", err)
@@ -138,13 +141,13 @@ func (t *try) rejectedByRateLimit(err error) bool {
 
 // resent reports whether the caller's HTTP client may have repeated the request within this attempt. Without
 // a key in a header, that shows only in a request that follows a 5xx or a missing answer.
-func (t *try) resent() bool {
-	call, seen := &t.admission.call, t.admission.wire.counts()
-	return seen.keyed > 1 || (!call.HasKey || seen.keyed == 0) && t.admission.mayHaveResent()
+func (a *admission) resent() bool {
+	seen := a.wire.counts()
+	return seen.keyed > 1 || (!a.call.HasKey || seen.keyed == 0) && a.mayHaveResent()
 }
 
 // isRepeat reports whether an earlier request under this key has an unknown outcome.
-func (t *try) isRepeat() bool { return t.unresolved() || t.resent() }
+func (t *try) isRepeat() bool { return t.unresolved() || t.admission.resent() }
 
 // redirected reports whether the provider answered this attempt with a redirect.
 func (t *try) redirected(err error) bool {
@@ -163,7 +166,7 @@ func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 // clarify asks the provider, or else an operator, after a final answer that leaves the
 // outcome of the call open. ifNotDone is the outcome if the provider answers No.
 func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone outcome) {
-	t.isOver = !t.resent() // if the client has resent the request, the first one may still be running
+	t.isOver = !t.admission.resent() // if the client has resent the request, the first one may still be running
 	t.call.Deadline = t.row().deadline.Time
 	switch {
 	case t.opts.WasItDone == nil:

@@ -44,7 +44,7 @@ func (t *try) boundRepeats() {
 	switch age := t.now.Sub(t.call.SentFirst); {
 	case t.outcome.state == callstore.Failed: // each repeat has a new key, so it has no age
 		t.outcome.err = handler.Permanent(counted(err))
-	case t.outcome.keepLease && !t.resent():
+	case t.outcome.keepLease && !t.admission.resent():
 		// The ledger only waits for the call's deadline, and the next try then asks the provider. So no bound is
 		// needed. If the HTTP client has resent the request, the deadline has moved, and could move each time.
 	case age >= max(limit, t.lease):

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 const (
@@ -108,7 +109,12 @@ type Options struct {
 	// but an operator is still needed if the provider refuses that repeat for another reason. The
 	// setting avoids the operator in both cases.
 	RateLimitMeansNotDone bool
+
+	extras
 }
+
+// extras holds the options that only package provider uses.
+type extras = request.ExtrasHandle
 
 func (o Options) withDefaults() Options {
 	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"time"
+
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // This file holds all facts about providers. The table in docs/guides/calls.md shows the
@@ -20,7 +22,7 @@ import (
 //
 // Source: https://docs.stripe.com/error-low-level, 2026-12-25.
 func Stripe() Options {
-	return Options{KeyTTL: 24 * time.Hour, IsDuplicate: hasCode("idempotency_error"), RateLimitMeansNotDone: true}
+	return preset("Idempotency-Key", Options{KeyTTL: 24 * time.Hour, IsDuplicate: hasCode("idempotency_error"), RateLimitMeansNotDone: true})
 }
 
 // Adyen returns the options for Adyen: keys last 7 days within one region, and the
@@ -30,7 +32,7 @@ func Stripe() Options {
 //
 // Source: https://docs.adyen.com/development-resources/api-idempotency, 2026-12-25.
 func Adyen() Options {
-	return Options{KeyTTL: 7 * 24 * time.Hour, IsDuplicate: hasCode("704")}
+	return preset("Idempotency-Key", Options{KeyTTL: 7 * 24 * time.Hour, IsDuplicate: hasCode("704")})
 }
 
 // PayPal returns the options for PayPal's Orders API v2: keys last 6 hours. Send the
@@ -42,7 +44,7 @@ func Adyen() Options {
 //
 // Source: PayPal-Request-Id in the reference of PayPal's server SDKs, 2026-12-25.
 func PayPal() Options {
-	return Options{KeyTTL: 6 * time.Hour, IsDuplicate: hasCode("ORDER_ALREADY_CAPTURED", "DUPLICATE_INVOICE_ID")}
+	return preset("PayPal-Request-Id", Options{KeyTTL: 6 * time.Hour, IsDuplicate: hasCode("ORDER_ALREADY_CAPTURED", "DUPLICATE_INVOICE_ID")})
 }
 
 // Mollie returns the options for Mollie: keys last 1 hour. Send the key as
@@ -53,7 +55,13 @@ func PayPal() Options {
 //
 // Source: https://docs.mollie.com/overview/api-idempotency, 2026-12-25.
 func Mollie() Options {
-	return Options{KeyTTL: time.Hour}
+	return preset("Idempotency-Key", Options{KeyTTL: time.Hour})
+}
+
+// preset adds the header of the idempotency key to o, so that package provider can refuse another one.
+func preset(keyHeader string, o Options) Options {
+	request.ExtrasOf(&o).KeyHeader = keyHeader
+	return o
 }
 
 // hasCode matches an answer whose body holds one of the codes as a JSON string.

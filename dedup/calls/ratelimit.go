@@ -75,6 +75,7 @@ func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	a := &admission{repeatable: hasKeys || t.opts.RateLimitMeansNotDone, expectsHeader: t.opts.reliesOnKey() && !t.opts.KeyInBody}
 	a.call.HasKey, a.call.IsRepeat, a.wire.key = t.opts.reliesOnKey(), t.unresolved(), t.call.Key
 	a.call.SendsOnce, a.followsRun, a.demandsKey = !a.call.HasKey, t.ranUserCode, a.expectsHeader && t.followsCrash()
+	a.followsUnknown = t.before.isUnresolved()
 	if hasKeys || t.opts.WasItDone != nil { // the ledger can resolve an unknown outcome
 		return a
 	}

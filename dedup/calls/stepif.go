@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
@@ -69,4 +72,38 @@ func (t *try) isNeeded(ctx context.Context) bool {
 		t.outcome = outcome{state: state, err: errNotNeeded}
 	}
 	return needed && err == nil
+}
+
+// avoidsRepeat reports whether the try leaves out the repeat of a call with an unknown outcome, and then sets the
+// outcome. After a 503, that repeat would charge a customer who has paid meanwhile. So if the call is no longer needed,
+// the ledger asks the provider first. Only a Yes or a No replaces the repeat.
+func (l *Ledger) avoidsRepeat(ctx context.Context, t *try) bool {
+	if !t.mayAskBeforeRepeat(l.cfg.Grace) {
+		return false
+	}
+	conditionCtx, cancel := context.WithDeadlineCause(ctx, t.began.Add(t.opts.Timeout), ErrTimeout)
+	defer cancel()
+	if needed, err := t.condition(conditionCtx); needed || err != nil {
+		return false
+	}
+
+	switch {
+	case inProgress(t.now, t.call):
+		t.outcome = t.awaitDeadline()
+	case l.confirmsNotDone(ctx, t):
+		t.outcome = outcome{state: callstore.Failed, err: errNotNeeded}
+	case t.outcome.state == callstore.Done:
+	case errors.As(t.outcome.err, new(*breaker.OpenError)): // the question was held back, so the next try asks it
+	default:
+		t.outcome = outcome{}
+		return false
+	}
+	return true
+}
+
+// mayAskBeforeRepeat reports whether [Ledger.avoidsRepeat] applies. The condition and the question may take
+// [Options.Timeout] together, and the provider must still know the key for a repeat after that.
+func (t *try) mayAskBeforeRepeat(grace time.Duration) bool {
+	canAsk := t.condition != nil && t.opts.WasItDone != nil && request.ExtrasOf(&t.opts).AsksIfNotNeeded
+	return canAsk && t.before.state == callstore.Started && t.remembered(grace+t.opts.Timeout)
 }

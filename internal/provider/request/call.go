@@ -43,6 +43,10 @@ type Admission interface {
 	// RateLimitNeedsOperator reports whether an operator must resolve the call after a 429 to its latest
 	// request.
 	RateLimitNeedsOperator() bool
+
+	// FollowsRequest reports whether the latest request may not be the first under its idempotency key. The
+	// earlier one may belong to another process, or the HTTP client may have resent it.
+	FollowsRequest() bool
 }
 
 type callKey struct{}

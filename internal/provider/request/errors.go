@@ -41,6 +41,18 @@ type expiringError struct {
 func (e *expiringError) Error() string { return e.err.Error() }
 func (e *expiringError) Unwrap() error { return e.err }
 
+// Unusable marks the error of a call whose provider has reported a success, but with a result that the program
+// cannot use. A repeat would get the same response, so the ledger asks the provider or an operator at once.
+func Unusable(err error) error { return &unusableError{err} }
+
+// IsUnusable reports whether err, or an error it wraps, was marked by [Unusable].
+func IsUnusable(err error) bool { return errors.As(err, new(*unusableError)) }
+
+type unusableError struct{ err error }
+
+func (e *unusableError) Error() string { return e.err.Error() }
+func (e *unusableError) Unwrap() error { return e.err }
+
 // IsNotSent reports whether err states that its request has not reached the provider.
 func IsNotSent(err error) bool {
 	var unsent interface{ NotSent() bool }
