@@ -168,6 +168,19 @@ linters:
               desc: "dedup/calls imports only dedup and the base layer"
             - pkg: net/http
               desc: "users of other protocols must not have to compile net/http"
+        typed-calls:
+          list-mode: lax
+          files:
+            - "${config-path}/provider/*.go"
+            - "!$test"
+          allow:
+            - github.com/semel-go/semel/breaker
+            - github.com/semel-go/semel/dedup/calls$
+            - github.com/semel-go/semel/handler$
+            - github.com/semel-go/semel/internal
+          deny:
+            - pkg: github.com/semel-go/semel
+              desc: "provider imports only the ledger, the breakers and the base layer, and reaches jobs through internal/typed"
         own-api:
           list-mode: lax
           files:

@@ -1,0 +1,184 @@
+package provider
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/internal/provider/request"
+)
+
+// Config describes a provider. Take its values from the provider's documentation.
+//
+// A provider with an HTTP API needs URL. For a [Call] it also needs Calls, and usually KeyHeader.
+type Config struct {
+	// URL is the beginning of every [Request], such as "https://api.example.com/v1". Also set it if an
+	// SDK sends the requests. Leave it empty only for another protocol, such as SMTP or gRPC.
+	URL string
+
+	// Name names the provider's circuit breaker in logs and metrics. It also names the rate, which all
+	// providers and processes with that name share. It must hold no secret. Defaults to the host of URL, and
+	// is required without a URL.
+	Name string
+
+	// Header is sent with every [Request], for example to carry an API key. An SDK does not get it.
+	Header http.Header
+
+	// OAuth, if set, logs in with client credentials. All calls of a process share one token until it expires
+	// or the provider refuses it. Only the host of URL gets the token. A login counts towards Rate.
+	OAuth *clientcredentials.Config
+
+	// KeyHeader is the header in which the provider expects the idempotency key, such as "Idempotency-Key".
+	// It has no default, because a provider ignores a wrong header, and would then execute every repeat.
+	// Leave it empty if the provider has no keys or takes them in the body, or if an SDK sends them.
+	KeyHeader string
+
+	// Calls says how the provider treats a repeated request. Use a preset, such as [calls.Stripe], or set
+	// KeyTTL to the time for which the provider remembers an idempotency key. If it has no keys, set KeyTTL
+	// to [calls.NoKeys]. Leave WasItDone nil, and set [Call.WasItDone] instead.
+	Calls calls.Options
+
+	// Rate is the number of requests that may begin in any period Per, in all processes together. Further
+	// messages wait, and use no attempt. See [calls.Ledger.Rate]. It needs URL. Defaults to no limit.
+	Rate int
+
+	// Per is the period of Rate. Defaults to a second.
+	Per time.Duration
+
+	// Ledger configures the ledger that records the calls. Set its Schema and its Codec if your consumer has them.
+	Ledger calls.Config
+
+	// Transport holds the rare settings of the HTTP client and of the circuit breaker. Its RequestTimeout
+	// defaults to Calls.Timeout, and its TokenHosts to URL. Set its Name, and not [Config.Name], to give each of
+	// many accounts its own breaker and rate.
+	Transport httpbreaker.Config
+}
+
+func (c *Config) validate() error {
+	return errors.Join(c.checkURL(), c.checkName(), c.checkRate(), c.checkLogin(), c.checkKeyHeader(), c.checkHeader(), checkOptions(c.Calls))
+}
+
+// checkURL never quotes the URL, which may hold a secret.
+func (c *Config) checkURL() error {
+	switch {
+	case c.URL == "" && (c.KeyHeader != "" || len(c.Header) > 0):
+		return errors.New("KeyHeader and Header need URL")
+	case c.URL == "":
+		return nil
+	case !isHTTP(c.URL) || strings.ContainsAny(c.URL, "?#"):
+		return errors.New(`URL must be an http or https URL without a query, such as "https://api.example.com/v1"`)
+	}
+	if checkEscapes(c.URL) != nil {
+		return errors.New("the path of URL has a space or another character that must be escaped")
+	}
+	return nil
+}
+
+func isHTTP(rawURL string) bool {
+	u, err := url.Parse(rawURL)
+	return err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != ""
+}
+
+func (c *Config) checkName() error {
+	switch {
+	case c.URL == "" && c.Name == "":
+		return errors.New(`URL is empty: set it, or set a Name such as "mail" if the provider does not speak HTTP`)
+	case c.Name != "" && c.Transport.Name != nil:
+		return errors.New("both Name and Transport.Name are set: keep one")
+	}
+	return nil
+}
+
+func (c *Config) checkRate() error {
+	hasTransportRate := request.ScheduleOf(c.Transport.MaxRate) != nil
+	switch {
+	case c.Rate < 0 || c.Per < 0:
+		return fmt.Errorf("the Rate is %d in %s; neither may be negative", c.Rate, c.Per)
+	case c.Rate == 0 && c.Per > 0:
+		return errors.New("the period Per is set, but Rate is not")
+	case c.Rate > 0 && hasTransportRate:
+		return errors.New("both Rate and Transport.MaxRate are set: keep one")
+	case c.URL == "" && (c.Rate > 0 || hasTransportRate):
+		return errors.New("a Rate needs URL, because it limits only HTTP requests: for an SDK, set URL and give the SDK the result of SDKClient")
+	}
+	return nil
+}
+
+func (c *Config) checkLogin() error {
+	switch {
+	case c.URL == "" && (c.OAuth != nil || c.Transport.Login != nil):
+		return errors.New("a login needs URL, whose host gets the token")
+	case c.OAuth == nil:
+		return nil
+	case c.Transport.Login != nil:
+		return errors.New("both OAuth and Transport.Login are set: keep one")
+	case !isHTTP(c.OAuth.TokenURL):
+		return errors.New("OAuth.TokenURL must be an http or https URL")
+	case c.OAuth.AuthStyle == oauth2.AuthStyleAutoDetect && c.Rate > 0 && c.Per/time.Duration(c.Rate) > time.Second:
+		return errors.New("OAuth.AuthStyle is not set, and Rate is too low for the two logins that detect it: " +
+			"set oauth2.AuthStyleInHeader or oauth2.AuthStyleInParams")
+	}
+	return nil
+}
+
+func (c *Config) checkKeyHeader() error {
+	ofPreset := request.ExtrasOf(&c.Calls).KeyHeader
+	switch {
+	case c.KeyHeader == "":
+		return nil
+	case !isHeaderName(c.KeyHeader):
+		return fmt.Errorf(`KeyHeader is %q; it must be the name of a header, such as "Idempotency-Key"`, c.KeyHeader)
+	case ofPreset != "" && !strings.EqualFold(c.KeyHeader, ofPreset):
+		return fmt.Errorf("KeyHeader is %q, but the provider of the preset in Calls reads only %q", c.KeyHeader, ofPreset)
+	case c.Calls.KeyTTL <= 0:
+		return errors.New("KeyHeader is set, but Calls.KeyTTL is not positive: set that to the time for which the provider remembers a key, " +
+			"or remove KeyHeader if it has no idempotency keys")
+	}
+	return nil
+}
+
+// checkHeader never quotes a header, which may hold a secret.
+func (c *Config) checkHeader() error {
+	for name, values := range c.Header {
+		switch {
+		case !isHeaderName(name):
+			return errors.New("a name in Header is invalid")
+		case strings.EqualFold(name, c.KeyHeader):
+			return fmt.Errorf("the header %s would give all calls one idempotency key: remove it from Header", name)
+		case strings.ContainsAny(strings.Join(values, ""), "\r\n\x00"):
+			return fmt.Errorf("the value of %s in Header has a line break or a NUL: trim it", name)
+		}
+	}
+	return nil
+}
+
+func isHeaderName(name string) bool {
+	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
+		return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
+	})
+}
+
+func checkOptions(o calls.Options) error {
+	if o.WasItDone != nil {
+		return errors.New("the options have a WasItDone: set Call.WasItDone instead, which returns a typed result")
+	}
+	return nil
+}
+
+// checkRequestOptions returns an error if the provider's own client cannot send requests with the options o.
+func (c *Config) checkRequestOptions(o calls.Options) error {
+	if o.KeyTTL > 0 && !o.KeyInBody && c.KeyHeader == "" {
+		return fmt.Errorf("the provider has idempotency keys, but nothing sends them: set Config.KeyHeader, such as %q, "+
+			"or set KeyInBody and use RequestWithKey", cmp.Or(request.ExtrasOf(&o).KeyHeader, "Idempotency-Key"))
+	}
+	return nil
+}
