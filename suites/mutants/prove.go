@@ -50,7 +50,7 @@ func prove(ctx context.Context, b *builder, mutants []mutant, progress io.Writer
 	for i, m := range mutants {
 		for _, p := range m.proofs {
 			if baseline[p.String()] == nil {
-				baseline[p.String()] = add("without a mutant    "+p.String(), func() error { return p.passes(ctx, b) })
+				baseline[p.String()] = add("without a mutant   "+p.String(), func() error { return p.passes(ctx, b) })
 			}
 			catching := add(fmt.Sprintf("%-18s %s", m.name, p), func() error { return p.catches(ctx, b, m) })
 			needed[i] = append(needed[i], catching, baseline[p.String()])
