@@ -75,9 +75,12 @@
 //		return &Billing{Queue: q, Charge: jobs.Define(q, "charge", jobs.Spec[Bill]{ID: Bill.JobID})}
 //	}
 //
-// No kind then exists without its schema and codec. If you set one of them only on the result of
-// [Queue.Consumer], [semel.New] refuses that consumer. A queue without a Schema also refuses to add or cancel jobs
-// in the handler of a consumer that has another schema than the default.
+// No kind then exists without its schema and codec. Never pass NewQueue a variable that main sets later: the
+// queue keeps the empty value, and its jobs are not encrypted.
+//
+// If you set the schema or the codec only on the result of [Queue.Consumer], [semel.New] refuses that consumer.
+// A queue without a Schema also refuses to add or cancel jobs in the handler of a consumer that has another
+// schema than the default.
 //
 // # database/sql, GORM and sqlx
 //

@@ -75,6 +75,14 @@ func decoding[T any](h typed.Func[T]) handler.Func {
 	})
 
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		// Usually Add has written the payload from this very struct. One pass over its keys then replaces both checks.
+		if target.IsStruct() {
+			var value T
+			if json.Unmarshal(msg.Payload, &value) == nil && target.HasOnlyKnownKeys(msg.Payload) {
+				return h(ctx, tx, value, msg)
+			}
+		}
+
 		err := decode(ctx, tx, msg)
 
 		// handler.JSON itself refuses some renames, such as amountCents for amount_cents. Its error would make

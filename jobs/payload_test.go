@@ -54,6 +54,8 @@ func TestPayload_Changed(t *testing.T) {
 		{name: "RenamedInMap", payload: `{"id": "7", "lines": [], "by_shop": {"x": {"item": "a", "secret": 1}}, "gift": null}`, want: handler.ErrUnknownType},
 		{name: "MovedIntoStruct", payload: `{"id": "7", "unit_cents": 1, "lines": [], "by_shop": {}, "gift": {"item": "a"}}`, want: handler.ErrUnknownType},
 		{name: "OtherType", payload: `{"id": 7, "lines": {}, "by_shop": [], "gift": 1}`, want: handler.ErrUndecodable},
+		{name: "Null", payload: `null`, want: handler.ErrUndecodable},
+		{name: "NotUTF8", payload: "{\"id\": \"\xff\"}", want: handler.ErrUndecodable},
 		{name: "NotJSON", payload: `{"secret": `, want: handler.ErrUndecodable},
 	}
 	for _, tt := range tests {

@@ -51,13 +51,13 @@ func TestAdvance_RunsJobsInOrder(t *testing.T) {
 	b.setTimerIn(t, "", "cron", inbox.Timer{Name: producers.Clock, After: time.Hour})
 	const entries = `SELECT amount FROM entries ORDER BY id`
 
-	inboxtest.Advance(t, b.db, 0, dunning, reports)
+	inboxtest.Advance(t, b.db, 0, reports, dunning)
 	require.Equal(t, "1", b.text(t, entries))
 
-	inboxtest.Advance(t, b.db, 2*day-time.Hour, dunning, reports)
+	inboxtest.Advance(t, b.db, 2*day-time.Hour, reports, dunning)
 	require.Equal(t, "1", b.text(t, entries))
 
-	inboxtest.Advance(t, b.db, 2*day+time.Hour, dunning, reports)
+	inboxtest.Advance(t, b.db, 2*day+time.Hour, reports, dunning)
 	require.Equal(t, "1 2 99 3", b.text(t, entries))
 	require.Equal(t, "scheduled", b.text(t, `SELECT state FROM semel.stored WHERE consumer = 'cron'`))
 }

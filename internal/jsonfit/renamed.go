@@ -1,6 +1,25 @@
 package jsonfit
 
-import "reflect"
+import (
+	"reflect"
+	"unicode/utf8"
+)
+
+// IsStruct reports whether the target is a struct, or a pointer to one, whose fields encoding/json sets.
+func (t *Target) IsStruct() bool { return t.shape != nil && t.shape.kind == reflect.Struct }
+
+// HasOnlyKnownKeys reports whether a payload is an object in UTF-8, and the target is a struct with a field for each
+// of its keys, at any depth. Such a payload passes both [Target.Check] and [Target.Renamed], so a caller that needs
+// both can save one pass. The payload must be valid JSON.
+func (t *Target) HasOnlyKnownKeys(payload []byte) bool {
+	c := cursor{text: payload}
+	if !t.IsStruct() || !utf8.Valid(payload) || !c.enter('{') {
+		return false
+	}
+	var d difference
+	d.compareFields(t.shape, &c)
+	return !d.hasUnknownKey
+}
 
 // Renamed reports whether a payload looks as if it was written before or after a field was renamed: it has a key
 // that the target lacks, and also lacks the key of a field. The two may be at different depths, because a field

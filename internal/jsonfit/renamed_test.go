@@ -30,9 +30,13 @@ func TestRenamed_DoesNotAllocate(t *testing.T) {
 	require.Less(t, allocations, 3.0)
 }
 
-// The check accepts any valid JSON, also if it has another shape than the type. What the type itself writes is never a rename.
+// The check accepts any valid JSON, also if it has another shape than the type. What the type itself writes is
+// never a rename, and a payload with only known keys passes every check.
 func FuzzRenamed(f *testing.F) {
-	for _, seed := range []string{`{"Name": "a", "x": 1}`, `{"Children": [1, {"ByName": {"a": []}}], "Pair": [{}, null, {}]}`, `[]`, ` 1 `, `{"\u004eame": ""}`} {
+	for _, seed := range []string{
+		`{"Name": "a", "x": 1}`, `{"Children": [1, {"ByName": {"a": []}}], "Pair": [{}, null, {}]}`, `[]`, ` 1 `, `{"\u004eame": ""}`,
+		`null`, "{\"Name\": \"\xff\"}", `{"x": 1}`, `{"Name": "a", "specversion": "1.0", "data": 1}`,
+	} {
 		f.Add([]byte(seed))
 	}
 	target, err := jsonfit.NewTarget(reflect.TypeFor[category]())
@@ -42,10 +46,14 @@ func FuzzRenamed(f *testing.F) {
 		if !json.Valid(payload) {
 			return
 		}
-		target.Renamed(payload)
+		_, isRenamed := target.Renamed(payload)
 
 		var value category
-		_ = json.Unmarshal(payload, &value) // it sets the fields that fit
+		if json.Unmarshal(payload, &value) == nil && target.HasOnlyKnownKeys(payload) {
+			require.NoError(t, target.Check(payload, reflect.ValueOf(value)))
+			require.False(t, isRenamed)
+		}
+
 		written, err := json.Marshal(value)
 		require.NoError(t, err)
 		missingKey, isRenamed := target.Renamed(written)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/typed"
 	"github.com/semel-go/semel/jobs"
+	"github.com/semel-go/semel/provider"
 )
 
 type (
@@ -34,12 +34,13 @@ func payBack(context.Context, pgx.Tx, refund, *handler.Message) error { return n
 
 func main() {
 	ctx := context.Background()
-	charge.Run(typed.Handler[bill]{})
+	charge.Run(provider.Call[bill, string]{}.At(nil))
 
-	charge.Add(ctx, nil, refund{})        // wrong
-	charge.AddSQL(ctx, nil, refund{})     // wrong
-	charge.Cancel(ctx, nil, refund{})     // wrong
-	charge.Handle(payBack)                // wrong
-	charge.Run(typed.Handler[refund]{})   // wrong
-	charge.Run(handler.JSON(chargeAgain)) // wrong
+	charge.Add(ctx, nil, refund{})                      // wrong
+	charge.AddSQL(ctx, nil, refund{})                   // wrong
+	charge.Cancel(ctx, nil, refund{})                   // wrong
+	charge.Handle(payBack)                              // wrong
+	charge.Run(provider.Call[refund, string]{}.At(nil)) // wrong
+	charge.Run(provider.Read[refund, string]{}.At(nil)) // wrong
+	charge.Run(handler.JSON(chargeAgain))               // wrong
 }
