@@ -83,7 +83,7 @@
 // # Limits
 //
 //   - Only writes through tx happen once. A handler can run again after a rollback or a
-//     crash, so make external calls, such as a charge, through package dedup/calls.
+//     crash, so make external calls, such as a charge, through package provider.
 //   - A producer must send the same id with every delivery, for example in the message-id header.
 //     A Kafka record without an id takes effect each time that it is sent. To take the id
 //     from the payload, set [inbox.Config.ID].
@@ -102,6 +102,7 @@
 //   - [handler]: messages, handlers, middleware and the transport interfaces.
 //   - [inbox]: the consumer, with its settings for retries and ordering.
 //   - jobs: background work that your transaction adds, at once or for later.
+//   - provider: calls to other services, such as a charge or a mail, that take effect once.
 //   - [outbox]: writes events in your transaction, then publishes and archives them.
 //   - transports/kafka, transports/rabbitmq, transports/jetstream, transports/sqs, transports/memory:
 //     sources and publishers. NATS JetStream and SQS are in separate modules.

@@ -313,3 +313,24 @@ func TestCall_AsksOnlyAfterTheDeadline(t *testing.T) {
 	require.Equal(t, "nothing", b.ending(t))
 	require.Len(t, b.requests(), 1)
 }
+
+// Only a typed call asks before its repeat. calls.StepIf finishes the call, as its documentation says.
+func TestStepIf_DoesNotAsk(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	ledger, err := calls.New(b.Pool, b.ledgerConfig())
+	require.NoError(t, err)
+	var sends atomic.Int64
+	needed := func(context.Context, validBill) (bool, error) { return sends.Load() == 0, nil }
+	send := func(context.Context, string, validBill) ([]byte, error) {
+		if sends.Add(1) == 1 {
+			return nil, errLater
+		}
+		return nil, nil
+	}
+	step := calls.StepIf(ledger, "charge", needed, send, calls.Options{KeyTTL: time.Hour, WasItDone: askUntyped})
+
+	b.process(t, handler.Prepared(step, func(context.Context, pgx.Tx, validBill, calls.Optional, *handler.Message) error { return nil }))
+
+	require.EqualValues(t, 2, sends.Load())
+}

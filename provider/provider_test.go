@@ -233,6 +233,7 @@ func TestProvider_OutageOfTheLogin(t *testing.T) {
 // The provider refuses more requests than the jobs have attempts. They wait without a gate, and none becomes a dead letter.
 func TestProvider_Outage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const jobCount, refusals = 3, 20
 	replies := append(slices.Repeat([]reply{unavailable}, refusals), paid)

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/tables/callstore"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/provider"
 )
 
@@ -109,6 +110,7 @@ func TestCall_ResponseIsHTML(t *testing.T) {
 // A repeat would get the same unusable response, so the call is unknown after one request.
 func TestCall_ResponseDoesNotFit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := misfits()
 	tests["Oversized"] = oversized()
@@ -169,6 +171,7 @@ func TestCall_AsksAboutAPage(t *testing.T) {
 // A call that needs no result takes every 2xx, except a web page.
 func TestCall_EmptyResult(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type accepted struct{}
 	tests := misfits()

@@ -130,7 +130,11 @@ func (t *storedType[R]) advice() string {
 	if t.isIgnored || t.isRaw {
 		return ""
 	}
-	return fmt.Sprintf("; with -done, pass -result FILE with the JSON of %s, in the form %s", reflect.TypeFor[R](), display.Cut(string(t.zero), maxSample))
+	text := fmt.Sprintf("; with -done, pass -result FILE with the JSON of %s", reflect.TypeFor[R]())
+	if t.isStruct && len(t.zero) > 0 {
+		text += ", in the form " + display.Cut(string(t.zero), maxSample)
+	}
+	return text
 }
 
 // isPlain reports whether no type within t decodes itself, except those of the standard library that are known

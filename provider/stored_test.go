@@ -214,7 +214,7 @@ func untyped[R any](t *testing.T, b *testBundle, pool *pgxpool.Pool, url, body s
 		if err := httpbreaker.Check(resp); err != nil {
 			return nil, err
 		}
-		defer resp.Body.Close()
+		defer func() { _ = resp.Body.Close() }()
 		var response json.RawMessage
 		err = json.NewDecoder(resp.Body).Decode(&response)
 		return response, err

@@ -110,11 +110,11 @@ type Options struct {
 	// setting avoids the operator in both cases.
 	RateLimitMeansNotDone bool
 
-	extras
+	extras //nolint:unused // request.ExtrasOf reaches it through an interface
 }
 
 // extras holds the options that only package provider uses.
-type extras = request.ExtrasHandle
+type extras = request.ExtrasHandle //nolint:unused // Options embeds it
 
 func (o Options) withDefaults() Options {
 	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)

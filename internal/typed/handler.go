@@ -48,7 +48,7 @@ type Handler[T any] struct{ prepare Prepare[T] }
 // NewHandler returns the handler that runs prepare.
 func NewHandler[T any](prepare Prepare[T]) Handler[T] { return Handler[T]{prepare} }
 
-func (h Handler[T]) sealed() Handler[T] { return h }
+func (h Handler[T]) sealed() Handler[T] { return h } //nolint:unused // Bind calls it through an interface
 
 // Sealed is a [Handler], or a struct that embeds one, such as provider.Handler.
 type Sealed[T any] interface{ sealed() Handler[T] }
