@@ -26,8 +26,8 @@ type Config struct {
 	URL string
 
 	// Name names the provider's circuit breaker in logs and metrics. It also names the rate, which all
-	// providers and processes with that name share. It must hold no secret. Defaults to the host of URL, and
-	// is required without a URL.
+	// providers and processes with that name share. It must hold no secret, and is required without a URL.
+	// Defaults to the host of URL.
 	Name string
 
 	// Header is sent with every [Request], for example to carry an API key. An SDK does not get it.
@@ -35,6 +35,7 @@ type Config struct {
 
 	// OAuth, if set, logs in with client credentials. All calls of a process share one token until it expires
 	// or the provider refuses it. Only the host of URL gets the token. A login counts towards Rate.
+	// Defaults to no login.
 	OAuth *clientcredentials.Config
 
 	// KeyHeader is the header in which the provider expects the idempotency key, such as "Idempotency-Key".
@@ -57,9 +58,9 @@ type Config struct {
 	// Ledger configures the ledger that records the calls. Set its Schema and its Codec if your consumer has them.
 	Ledger calls.Config
 
-	// Transport holds the rare settings of the HTTP client and of the circuit breaker. Its RequestTimeout
-	// defaults to Calls.Timeout, and its TokenHosts to URL. Set its Name, and not [Config.Name], to give each of
-	// many accounts its own breaker and rate.
+	// Transport holds the rare settings of the HTTP client and of the circuit breaker. If you leave
+	// them empty, its RequestTimeout is Calls.Timeout, and its TokenHosts is URL. Set its Name, and not
+	// [Config.Name], to give each of many accounts its own breaker and rate.
 	Transport httpbreaker.Config
 }
 
