@@ -19,6 +19,7 @@ import (
 var hiddenOnPurpose = map[string]string{
 	"breaker Rate: request.Rate":                         "it has no fields or methods: users pass it from the ledger to the transport",
 	"inbox/inboxtest Option: settings":                   "users get options from the package's functions, and write none",
+	"jobs Handler: typed.Sealed":                         "users get a handler from package provider, and the internal type keeps them from wrapping it",
 	"outbox Engine: commitlog.Source":                    "the internal type keeps other modules from implementing the interface",
 	"outbox/replication Engine.Follow: commitlog.Source": "it implements outbox.Engine, and only a relay calls it",
 }
