@@ -3,10 +3,7 @@ package manual
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -17,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/provider"
 )
 
 type dueInvoice struct {
@@ -33,57 +31,44 @@ func (i dueInvoice) Validate() error {
 	return nil
 }
 
-type gateway struct {
-	url    string
-	client *http.Client
-}
-
-// charge makes the request, outside any transaction. The ledger supplies the key.
-func (g gateway) charge(ctx context.Context, key string, i dueInvoice) ([]byte, error) {
-	body := strings.NewReader(fmt.Sprintf(`{"amount": %d}`, i.Cents))
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, g.url+"/charges", body)
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("Account-Id", i.Account)
-	req.Header.Set("Idempotency-Key", key)
-	resp, err := g.client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	if err := httpbreaker.Check(resp); err != nil {
-		return nil, err // after a 429, this error tells the consumer how long to wait
-	}
-	defer func() { _ = resp.Body.Close() }()
-	return io.ReadAll(http.MaxBytesReader(nil, resp.Body, 1<<20)) // a longer body is an error
-}
-
-// saveReceipt gets the result of charge, in the message's transaction.
-func saveReceipt(ctx context.Context, tx pgx.Tx, i dueInvoice, receipt []byte, _ *handler.Message) error {
-	_, err := tx.Exec(ctx, `INSERT INTO receipts (invoice_id, body) VALUES ($1, $2)`, i.ID, string(receipt))
-	return err
+// NewGateway describes a provider at which each account has its own circuit breaker.
+func NewGateway(pool *pgxpool.Pool, url string) (*provider.Provider, error) {
+	return provider.New(pool, provider.Config{
+		URL:       url,
+		KeyHeader: "Idempotency-Key",
+		Calls:     calls.Options{KeyTTL: time.Hour},
+		Transport: httpbreaker.Config{
+			// Each name gets its own breaker. The name is stored, so it must hold no secret.
+			Name:          func(r *http.Request) string { return r.URL.Host + "/" + r.Header.Get("Account-Id") },
+			MaxConcurrent: 8, // the workers that one account can occupy
+		},
+	})
 }
 
 // Charges returns a consumer that charges each invoice once, through the invoice's account.
-func Charges(pool *pgxpool.Pool, source handler.Source, url string) (semel.Consumer, error) {
-	ledger, err := calls.New(pool, calls.Config{})
-	if err != nil {
-		return semel.Consumer{}, err
+func Charges(pool *pgxpool.Pool, source handler.Source, gateway *provider.Provider) semel.Consumer {
+	pay := provider.Call[dueInvoice, charge]{
+		If: func(ctx context.Context, i dueInvoice) (unpaid bool, err error) {
+			err = pool.QueryRow(ctx, `SELECT NOT EXISTS (SELECT FROM receipts WHERE invoice_id = $1)`, i.ID).Scan(&unpaid)
+			return unpaid, err
+		},
+		Request: func(i dueInvoice) provider.Request {
+			return provider.Request{Path: "/charges", Header: http.Header{"Account-Id": {i.Account}}, Body: i}
+		},
+		Then: saveReceipt,
 	}
-	transport := httpbreaker.New(httpbreaker.Config{
-		// Each name gets its own breaker. The name is stored, so it must hold no secret.
-		Name:          func(r *http.Request) string { return r.URL.Host + "/" + r.Header.Get("Account-Id") },
-		MaxConcurrent: 8, // the workers that one account can occupy
-	})
-	bank := gateway{url: url, client: transport.Client()}
-	charge := handler.Prepared(calls.Step(ledger, "charge", bank.charge, calls.Options{KeyTTL: time.Hour}), saveReceipt)
 	return semel.Consumer{
 		Name:    "charges",
 		Source:  source,
-		Handler: handler.Mux(map[string]handler.Func{"invoice.due": charge}, nil),
+		Handler: handler.Mux(map[string]handler.Func{"invoice.due": pay.At(gateway).Func()}, nil),
 		Config:  inbox.Config{Workers: 200}, // a call holds no connection, so a pool of 10 is enough
-	}, nil
+	}
+}
+
+// saveReceipt records each charge with its status, because a provider can also decline with a 200.
+func saveReceipt(ctx context.Context, tx pgx.Tx, i dueInvoice, c charge, _ *handler.Message) error {
+	_, err := tx.Exec(ctx, `INSERT INTO receipts (invoice_id, charge_id, status) VALUES ($1, $2, $3)`, i.ID, c.ID, c.Status)
+	return err
 }
 
 // SkipClosed ends the messages of closed accounts. Wrap it around the handler that makes the call.

@@ -25,7 +25,7 @@ func TestCharges_RateLimitDelaysOnlyItsAccount(t *testing.T) {
 	t.Parallel()
 
 	services.Postgres(t)
-	db := inboxtest.Database(t, `CREATE TABLE receipts (invoice_id text, body text)`)
+	db := inboxtest.Database(t, `CREATE TABLE receipts (invoice_id text, charge_id text, status text)`)
 	var lifted atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Account-Id") == "busy" && !lifted.Load() {
@@ -33,7 +33,7 @@ func TestCharges_RateLimitDelaysOnlyItsAccount(t *testing.T) {
 			w.WriteHeader(http.StatusTooManyRequests)
 			return
 		}
-		_, _ = w.Write([]byte("paid"))
+		_, _ = w.Write([]byte(succeeds("").body))
 	}))
 	t.Cleanup(server.Close)
 	queue := memory.NewQueue("charges")
@@ -41,9 +41,9 @@ func TestCharges_RateLimitDelaysOnlyItsAccount(t *testing.T) {
 		payload := fmt.Appendf(nil, `{"id": %q, "account": %q, "cents": 100}`, id, account)
 		queue.Publish(t.Context(), []*handler.Message{{ID: id, Type: "invoice.due", Key: []byte(id), Payload: payload}})
 	}
-	consumer, err := Charges(db.Pool, memory.NewSource(queue), server.URL)
+	gateway, err := NewGateway(db.Pool, server.URL)
 	require.NoError(t, err)
-	startReplica(t, db.Pool, consumer)
+	startReplica(t, db.Pool, Charges(db.Pool, memory.NewSource(queue), gateway))
 
 	publish("a", "busy")
 	publish("b", "busy")
@@ -52,7 +52,7 @@ func TestCharges_RateLimitDelaysOnlyItsAccount(t *testing.T) {
 	awaitRows(t, db.Pool, 1, `receipts WHERE invoice_id = 'c'`)
 
 	lifted.Store(true)
-	awaitRows(t, db.Pool, 3, `receipts WHERE body = 'paid'`)
+	awaitRows(t, db.Pool, 3, `receipts WHERE status = 'succeeded'`)
 }
 
 // The line of a closed account also holds a message of an open one, behind its key.

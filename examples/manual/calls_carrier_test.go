@@ -1,10 +1,12 @@
 package manual
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/inboxtest"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -23,32 +26,37 @@ func TestShipments(t *testing.T) {
 
 	services.Postgres(t)
 	db := inboxtest.Database(t, `CREATE TABLE orders AS SELECT id, id = 'early' AS cancelled, NULL AS parcel FROM unnest('{open, early, late}'::text[]) AS id`)
+	var cancelled testkit.Log
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
-		order := r.URL.Query().Get("order")
+		var p packed
+		_ = json.NewDecoder(r.Body).Decode(&p)
 		switch {
 		case r.URL.Path == "/token":
 			w.Header().Set("Content-Type", "application/json")
 			_, _ = io.WriteString(w, `{"access_token": "t1", "expires_in": 3600}`)
 		case r.Header.Get("Authorization") != "Bearer t1":
 			w.WriteHeader(http.StatusUnauthorized)
+		case strings.HasSuffix(r.URL.Path, "/cancel"):
+			fmt.Fprintln(&cancelled, r.URL.Path)
 		default:
-			_, _ = db.Pool.Exec(r.Context(), `UPDATE orders SET cancelled = true WHERE id = $1 AND id = 'late'`, order)
-			_, _ = io.WriteString(w, "P1")
+			_, _ = db.Pool.Exec(r.Context(), `UPDATE orders SET cancelled = true WHERE id = $1 AND id = 'late'`, p.Order)
+			fmt.Fprintf(w, `{"number": "P-%s"}`, p.Order)
 		}
 	}))
 	t.Cleanup(server.Close)
 	queue := memory.NewQueue("shipments")
-	consumer, err := Shipments(db.Pool, memory.NewSource(queue), server.URL, &clientcredentials.Config{TokenURL: server.URL + "/token"})
+	carrier, err := NewCarrier(db.Pool, server.URL, &clientcredentials.Config{TokenURL: server.URL + "/token"})
 	require.NoError(t, err)
-	startReplica(t, db.Pool, consumer)
+	startReplica(t, db.Pool, Shipments(db.Pool, memory.NewSource(queue), carrier), Returns(carrier))
 
 	for _, order := range []string{"open", "early", "late"} {
-		queue.Publish(t.Context(), []*handler.Message{{ID: order, Payload: fmt.Appendf(nil, `{"order": %q}`, order)}})
+		queue.Publish(t.Context(), []*handler.Message{{ID: order, Type: "order.packed", Payload: fmt.Appendf(nil, `{"order": %q}`, order)}})
 	}
 
-	awaitRows(t, db.Pool, 3, `semel.processed_messages WHERE outcome = 1`)
-	awaitRows(t, db.Pool, 2, `orders WHERE parcel = 'P1' AND id <> 'early'`)
+	awaitRows(t, db.Pool, 4, `semel.processed_messages WHERE outcome = 1`)
+	awaitRows(t, db.Pool, 2, `orders WHERE parcel = 'P-' || id AND id <> 'early'`)
 	awaitRows(t, db.Pool, 1, `orders WHERE parcel IS NULL`)
-	awaitRows(t, db.Pool, 1, `semel.timers WHERE message_text = 'late' AND (SELECT count(*) FROM semel.timers) = 1`)
+	require.Len(t, cancelled.Lines("/cancel"), 1)
+	require.Len(t, cancelled.Lines("/parcels/P-late/cancel"), 1)
 }

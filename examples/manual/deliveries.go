@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -41,22 +42,28 @@ func (d Webhook) Validate() error {
 	return nil
 }
 
-// Deliver sets the job of a delivery. Call it for each endpoint, in the transaction of the event.
-func Deliver(ctx context.Context, tx pgx.Tx, d Webhook, at time.Time) error {
-	payload, err := json.Marshal(d)
-	if err != nil {
-		return err
-	}
-	id := fmt.Sprintf("%s/%s/%d", d.Event, d.Endpoint, d.Try)
-	return inbox.NewTimers("", "deliveries").Set(ctx, tx, inbox.Timer{ID: id, Key: []byte(d.Endpoint), At: at, Payload: payload})
+var (
+	// Each endpoint gets one request at a time, so a hanging endpoint takes one worker.
+	deliveryJobs = jobs.NewQueue("deliveries", inbox.Config{Ordering: inbox.ViaInbox, Workers: 100})
+	postWebhook  = jobs.Define(deliveryJobs, "post", jobs.Spec[Webhook]{
+		ID:  func(d Webhook) string { return fmt.Sprintf("%s/%s/%d", d.Event, d.Endpoint, d.Try) },
+		Key: func(d Webhook) string { return d.Endpoint },
+	})
+)
+
+// Deliver adds the job of a delivery. Call it for each endpoint, in the transaction of the event.
+func Deliver(ctx context.Context, tx pgx.Tx, d Webhook) error {
+	_, err := postWebhook.Add(ctx, tx, d)
+	return err
 }
 
 // Deliveries returns the consumer of those jobs. Pass it the result of [PublicTransport].
+// A repeated webhook is harmless, and each has its own URL, so the request needs no call of package provider.
 func Deliveries(pool *pgxpool.Pool, transport http.RoundTripper) semel.Consumer {
-	return semel.Consumer{
-		Name: "deliveries", Handler: handler.Prepared(courier{pool, transport}.post, recordTry),
-		Config: inbox.Config{Ordering: inbox.ViaInbox, Workers: 100}, // a hanging endpoint takes one worker
-	}
+	post := handler.Prepared(courier{pool, transport}.post, recordTry)
+	return deliveryJobs.Consumer(postWebhook.Handle(func(ctx context.Context, tx pgx.Tx, _ Webhook, msg *handler.Message) error {
+		return post(ctx, tx, msg)
+	}))
 }
 
 type courier struct {
@@ -87,7 +94,7 @@ func (c courier) post(ctx context.Context, d Webhook, _ *handler.Message) (try, 
 	return try{made: true, failure: failure}, ctx.Err() // a shutdown is not the endpoint's fault
 }
 
-// recordTry ends the delivery, or sets its next try.
+// recordTry ends the delivery, or adds its next try.
 func recordTry(ctx context.Context, tx pgx.Tx, d Webhook, t try, _ *handler.Message) error {
 	if t.made {
 		if err := rateEndpoint(ctx, tx, d.Endpoint, t.failure); err != nil {
@@ -102,7 +109,8 @@ func recordTry(ctx context.Context, tx pgx.Tx, d Webhook, t try, _ *handler.Mess
 	delivered := t.made && t.failure == nil
 	if !delivered && next != nil {
 		d.Try++
-		return Deliver(ctx, tx, d, *next)
+		_, err = postWebhook.At(*next).Add(ctx, tx, d)
+		return err
 	}
 	_, err = tx.Exec(ctx, `INSERT INTO deliveries VALUES ($1, $2, $3)`, d.Event, d.Endpoint, delivered)
 	return err

@@ -46,7 +46,7 @@ func TestDeliveries(t *testing.T) {
 	for _, endpoint := range []string{"hanging", "gone", "invalid", "deleted", "shaky", "healthy"} {
 		for n := range events {
 			d := Webhook{Event: fmt.Sprint("evt_", n), Type: "paid", Endpoint: endpoint, Body: []byte(`{}`), Deadline: time.Now().Add(time.Hour)}
-			require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error { return Deliver(t.Context(), tx, d, time.Time{}) }))
+			require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error { return Deliver(t.Context(), tx, d) }))
 		}
 	}
 

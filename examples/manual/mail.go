@@ -13,10 +13,13 @@ import (
 	"github.com/wneessen/go-mail"
 
 	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
 	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/provider"
 )
 
 type receipt struct {
@@ -32,40 +35,43 @@ func (r receipt) Validate() error {
 	return nil
 }
 
+var (
+	mailJobs    = jobs.NewQueue("receipts", inbox.Config{})
+	mailReceipt = jobs.Define(mailJobs, "receipt", jobs.Spec[receipt]{ID: func(r receipt) string { return fmt.Sprint(r.Order) }})
+)
+
 // mailLater replaces your call of the mailer. The job commits with tx, or not at all.
 func mailLater(ctx context.Context, tx *sql.Tx, r receipt) error {
-	payload, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	err = inbox.NewTimers("", "receipts").SetSQL(ctx, tx, inbox.Timer{ID: fmt.Sprint("receipt:", r.Order), Payload: payload})
-	if errors.Is(err, inbox.ErrTimerDue) {
-		return nil // this order has its job already
-	}
+	_, err := mailReceipt.AddSQL(ctx, tx, r) // it adds nothing if this order already has its job
 	return err
 }
 
-// Receipts returns the consumer of those jobs.
-func Receipts(pool *pgxpool.Pool, server mailServer) (semel.Consumer, error) {
-	ledger, err := calls.New(pool, calls.Config{})
-	if err != nil {
-		return semel.Consumer{}, err
+// NewMailer describes the mail server. SMTP has neither a URL nor idempotency keys.
+func NewMailer(pool *pgxpool.Pool) (*provider.Provider, error) {
+	return provider.New(pool, provider.Config{Name: "mail", Calls: calls.Options{KeyTTL: calls.NoKeys}})
+}
+
+// Receipts returns the consumer of the jobs.
+func Receipts(mailer *provider.Provider, server mailServer) semel.Consumer {
+	return mailJobs.Consumer(mailReceipt.Run(sendReceipt(server).At(mailer)))
+}
+
+func sendReceipt(server mailServer) provider.Call[receipt, struct{}] {
+	return provider.Call[receipt, struct{}]{
+		Send: func(ctx context.Context, _ string, r receipt) (struct{}, error) {
+			msg := mail.NewMsg()
+			if err := errors.Join(msg.From("shop@example.com"), msg.To(r.To)); err != nil {
+				return struct{}{}, handler.Permanent(err)
+			}
+			msg.Subject("Your receipt, " + r.Name)
+			msg.SetBodyString(mail.TypeTextPlain, fmt.Sprintf("Thank you for order %d.", r.Order))
+			return struct{}{}, server.send(ctx, msg)
+		},
+		Then: func(ctx context.Context, tx pgx.Tx, r receipt, _ struct{}, _ *handler.Message) error {
+			_, err := tx.Exec(ctx, `INSERT INTO sent_receipts (order_id) VALUES ($1)`, r.Order)
+			return err
+		},
 	}
-	call := func(ctx context.Context, _ string, r receipt) ([]byte, error) {
-		msg := mail.NewMsg()
-		if err := errors.Join(msg.From("shop@example.com"), msg.To(r.To)); err != nil {
-			return nil, handler.Permanent(err)
-		}
-		msg.Subject("Your receipt, " + r.Name)
-		msg.SetBodyString(mail.TypeTextPlain, fmt.Sprintf("Thank you for order %d.", r.Order))
-		return nil, server.send(ctx, msg)
-	}
-	note := func(ctx context.Context, tx pgx.Tx, r receipt, _ []byte, _ *handler.Message) error {
-		_, err := tx.Exec(ctx, `INSERT INTO sent_receipts (order_id) VALUES ($1)`, r.Order)
-		return err
-	}
-	step := calls.Step(ledger, "mail", call, calls.Options{KeyTTL: calls.NoKeys})
-	return semel.Consumer{Name: "receipts", Handler: handler.Prepared(step, note)}, nil
 }
 
 // mailServer is an SMTP server with STARTTLS.
@@ -119,4 +125,14 @@ func mailByEvent(ctx context.Context, tx *sql.Tx, r receipt) error {
 		return err
 	}
 	return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "receipts", AggregateID: fmt.Sprint(r.Order), Type: "receipt.due", Payload: payload})
+}
+
+// ReceiptEvents returns the consumer of those events, for the service that sends the mails.
+func ReceiptEvents(mailer *provider.Provider, server mailServer, source handler.Source) semel.Consumer {
+	return semel.Consumer{
+		Name:    "receipt-events",
+		Source:  source,
+		Handler: sendReceipt(server).At(mailer).Func(),
+		Config:  inbox.Config{Gates: []*breaker.Breaker{mailer.Breaker()}},
+	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/provider"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -37,9 +38,14 @@ func setupMail(t *testing.T, fault smtpFault) *mailBundle {
 
 func (b *mailBundle) consumer(t *testing.T) semel.Consumer {
 	t.Helper()
-	consumer, err := Receipts(b.Pool, b.server.mailServer)
+	return Receipts(b.mailer(t), b.server.mailServer)
+}
+
+func (b *mailBundle) mailer(t *testing.T) *provider.Provider {
+	t.Helper()
+	mailer, err := NewMailer(b.Pool)
 	require.NoError(t, err)
-	return consumer
+	return mailer
 }
 
 // order asks for the receipt of an order, in a transaction that the caller ends.
@@ -81,7 +87,8 @@ func TestMail_Check(t *testing.T) {
 		t.Parallel()
 
 		b := setupMail(t, smtpFault{})
-		inboxtest.Check(t, b.DB, b.consumer(t).Handler, receipts, sent, inboxtest.Calls(func() int { return len(b.server.accepted()) }))
+		h := sendReceipt(b.server.mailServer).At(b.mailer(t)).Func()
+		inboxtest.Check(t, b.DB, h, receipts, sent, inboxtest.Calls(func() int { return len(b.server.accepted()) }))
 	})
 }
 
@@ -146,7 +153,7 @@ func TestMail_ServerFaults(t *testing.T) {
 	}
 }
 
-// The server refuses connections for a while. The mail goes out when it is back.
+// The server refuses connections for a while, which opens the breaker. The mail goes out when it is back.
 func TestMail_ServerIsDown(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -154,8 +161,9 @@ func TestMail_ServerIsDown(t *testing.T) {
 	b := setupMail(t, smtpFault{})
 	restart := b.server.stopListening(t)
 	require.NoError(t, b.order(t, mailLater, 1).Commit())
-	startReplica(t, b.Pool, b.consumer(t))
-	awaitRows(t, b.Pool, 1, `semel.stored WHERE attempts > 0`)
+	mailer := b.mailer(t)
+	startReplica(t, b.Pool, Receipts(mailer, b.server.mailServer))
+	testkit.Await(t, "the open breaker", func() bool { return mailer.Breaker().Stats().Opened > 0 })
 
 	restart()
 
@@ -193,9 +201,8 @@ func TestMail_ThroughABroker(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)
 	shop, mailer := setupMail(t, smtpFault{}), setupMail(t, smtpFault{})
-	consumer := mailer.consumer(t)
-	consumer.Source = kafka.NewSource(kafka.SourceConfig{Group: "mailer", Topics: []string{"receipts"}}, kgo.SeedBrokers(cluster.ListenAddrs()...))
-	startReplica(t, mailer.Pool, consumer)
+	source := kafka.NewSource(kafka.SourceConfig{Group: "mailer", Topics: []string{"receipts"}}, kgo.SeedBrokers(cluster.ListenAddrs()...))
+	startReplica(t, mailer.Pool, ReceiptEvents(mailer.mailer(t), mailer.server.mailServer, source))
 	relay := func() {
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup

@@ -25,7 +25,7 @@ func TestHandlers_MessageBeforeItsRow(t *testing.T) {
 		{name: "Webhooks", table: "invoices", handle: invoicePaid},
 		{name: "Consuming", table: "orders", handle: sqltx.JSON(markPaid)},
 		{name: "Calls", table: "orders", handle: func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-			return record(ctx, tx, authorized{Order: 7}, []byte("PAID"), msg)
+			return recordCapture(ctx, tx, authorized{Order: 7}, capture{Status: "PAID"}, msg)
 		}},
 	}
 	for _, tt := range tests {

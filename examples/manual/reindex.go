@@ -11,17 +11,34 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
+)
+
+type document struct{ ID, Version int64 }
+
+func (d document) Validate() error {
+	if d.ID <= 0 {
+		return errors.New("the document has no id")
+	}
+	return nil
+}
+
+var (
+	searchJobs = jobs.NewQueue("search", inbox.Config{Ordering: inbox.ViaInbox})
+	reindex    = jobs.Define(searchJobs, "index", jobs.Spec[document]{
+		ID:  func(d document) string { return fmt.Sprint(d.ID, ":", d.Version) },
+		Key: func(d document) string { return fmt.Sprint(d.ID) },
+	})
 )
 
 func saveDocument(ctx context.Context, tx pgx.Tx, id int64, text string) error {
-	var version int64
-	err := tx.QueryRow(ctx, `UPDATE documents SET text = $2, version = version + 1 WHERE id = $1 RETURNING version`, id, text).Scan(&version)
+	d := document{ID: id}
+	err := tx.QueryRow(ctx, `UPDATE documents SET text = $2, version = version + 1 WHERE id = $1 RETURNING version`, id, text).Scan(&d.Version)
 	if err != nil {
 		return err
 	}
-	return inbox.NewTimers("", "search").Set(ctx, tx, inbox.Timer{
-		ID: fmt.Sprintf("index:%d:%d", id, version), Key: fmt.Append(nil, id), Payload: fmt.Appendf(nil, `{"ID": %d}`, id),
-	})
+	_, err = reindex.Add(ctx, tx, d)
+	return err
 }
 
 // Search returns the consumer of those jobs. A repeated call of index must do no harm.
@@ -41,14 +58,8 @@ func Search(pool *pgxpool.Pool, index func(ctx context.Context, id int64, text s
 		_, err := tx.Exec(ctx, `UPDATE documents SET indexed_version = $2 WHERE id = $1`, d.ID, version)
 		return err
 	}
-	return semel.Consumer{Name: "search", Handler: handler.Prepared(send, note), Config: inbox.Config{Ordering: inbox.ViaInbox}}
-}
-
-type document struct{ ID int64 }
-
-func (d document) Validate() error {
-	if d.ID <= 0 {
-		return errors.New("the document has no id")
-	}
-	return nil
+	prepared := handler.Prepared(send, note)
+	return searchJobs.Consumer(reindex.Handle(func(ctx context.Context, tx pgx.Tx, _ document, msg *handler.Message) error {
+		return prepared(ctx, tx, msg)
+	}))
 }

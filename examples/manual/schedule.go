@@ -2,7 +2,6 @@ package manual
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -11,47 +10,69 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
 )
 
-// Payouts returns a consumer that runs each night at 02:00.
-func Payouts(zone *time.Location) semel.Consumer {
-	return semel.Consumer{Name: "payouts", Schedule: semel.Daily(2, 0, zone), Handler: handler.JSON(startPayouts)}
+// BillingRun returns a consumer that runs each night at 02:00. A run only adds the job for the first page.
+func BillingRun(zone *time.Location) semel.Consumer {
+	start := func(ctx context.Context, tx pgx.Tx, period semel.Period, _ *handler.Message) error {
+		_, err := billPage.Add(ctx, tx, page{Run: period.To.Unix(), Month: period.To.In(zone).Format("2006-01")})
+		return err
+	}
+	return semel.Consumer{Name: "billing-run", Schedule: semel.Daily(2, 0, zone), Handler: handler.JSON(start)}
 }
 
-var transfers = inbox.NewTimers("", "transfers") // that consumer calls the bank
+// page stands for the accounts that follow the account After.
+type page struct {
+	Run   int64  `json:"run"`
+	Month string `json:"month"`
+	After string `json:"after"`
+}
 
-// startPayouts sets one job for each unpaid row. The id of a row is a random UUID.
-func startPayouts(ctx context.Context, tx pgx.Tx, period semel.Period, _ *handler.Message) error {
+const pageSize = 100
+
+var (
+	pageJobs = jobs.NewQueue("billing-pages", inbox.Config{})
+	billPage = jobs.Define(pageJobs, "page", jobs.Spec[page]{ID: func(p page) string { return fmt.Sprint(p.Run, ":", p.After) }})
+)
+
+// BillingPages returns the consumer of the pages.
+func BillingPages() semel.Consumer {
+	return pageJobs.Consumer(billPage.Handle(billAccounts))
+}
+
+// billAccounts commits the invoices of one page, their charges and the next page together.
+func billAccounts(ctx context.Context, tx pgx.Tx, p page, _ *handler.Message) error {
 	rows, err := tx.Query(ctx, `
-		UPDATE earnings SET state = 'paying' WHERE state = 'unpaid' AND earned_at < $1
-		RETURNING id::text, seller, cents`, period.To)
+		SELECT id || ':' || $1, id, monthly_cents FROM accounts
+		WHERE active AND id > $2 ORDER BY id LIMIT $3`, p.Month, p.After, pageSize)
 	if err != nil {
 		return err
 	}
-	unpaid, err := pgx.CollectRows(rows, pgx.RowToStructByPos[earning])
+	bills, err := pgx.CollectRows(rows, pgx.RowToStructByPos[bill])
 	if err != nil {
 		return err
 	}
-	for _, e := range unpaid {
-		payload, err := json.Marshal(e)
-		if err != nil {
-			return err
-		}
-		if err := transfers.Set(ctx, tx, inbox.Timer{ID: e.ID, Key: []byte(e.Seller), Payload: payload}); err != nil {
+	for _, b := range bills {
+		if err := issueInvoice(ctx, tx, b); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-type earning struct {
-	ID, Seller string
-	Cents      int64
-}
-
-func (e earning) Validate() error {
-	if e.Cents <= 0 {
-		return fmt.Errorf("earning %s has %d cents", e.ID, e.Cents)
+	if len(bills) < pageSize {
+		return nil
 	}
-	return nil
+	p.After = bills[len(bills)-1].Customer
+	_, err = billPage.Add(ctx, tx, p)
+	return err
+}
+
+// issueInvoice writes an invoice and adds the job that charges it, unless the invoice exists.
+func issueInvoice(ctx context.Context, tx pgx.Tx, b bill) error {
+	tag, err := tx.Exec(ctx, `
+		INSERT INTO invoices (id, cents, state) VALUES ($1, $2, 'open')
+		ON CONFLICT (id) DO NOTHING`, b.Invoice, b.Cents)
+	if err == nil && tag.RowsAffected() == 1 {
+		_, err = chargeBill.Add(ctx, tx, b)
+	}
+	return err
 }

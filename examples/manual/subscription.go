@@ -8,67 +8,68 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
 )
 
-var billingTimers = inbox.NewTimers("", "billing")
+// renewal is valid only while its subscription has the same version.
+type renewal struct {
+	Customer string `json:"customer"` // unique across your databases and tenants, such as a UUID
+	Version  int64  `json:"version"`
+}
 
-// scheduleRenewal sets or moves the timer. Call it in each transaction that writes renews_at, after that write.
+var (
+	renewalJobs = jobs.NewQueue("renewals", inbox.Config{})
+	renewals    = jobs.Define(renewalJobs, "renew", jobs.Spec[renewal]{
+		ID: func(r renewal) string { return fmt.Sprint(r.Customer, ":", r.Version) },
+	})
+)
+
+// Renewals returns the consumer that renews subscriptions. [Bank] charges their invoices.
+func Renewals() semel.Consumer {
+	return renewalJobs.Consumer(renewals.Handle(renew))
+}
+
+// scheduleRenewal starts a subscription, or changes its date. The job of the earlier date then does nothing.
 func scheduleRenewal(ctx context.Context, tx pgx.Tx, customer string, at time.Time) error {
-	err := billingTimers.Set(ctx, tx, inbox.Timer{Name: "renew:" + customer, Key: []byte(customer), At: at, Type: "renew", Payload: []byte(customer)})
-	if errors.Is(err, inbox.ErrTimerDue) {
-		return nil // renew locks the row, so it will read the new date
+	next := renewal{Customer: customer}
+	err := tx.QueryRow(ctx, `
+		UPDATE subscriptions SET active = true, renews_at = $2, version = version + 1
+		WHERE customer = $1 RETURNING version`, customer, at).Scan(&next.Version)
+	if err != nil {
+		return err
 	}
+	_, err = renewals.At(at).Add(ctx, tx, next)
 	return err
 }
 
-func renew(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-	customer := string(msg.Payload)
-	var active, due bool
-	var at time.Time
-	err := tx.QueryRow(ctx, `SELECT active, renews_at <= now(), renews_at FROM subscriptions WHERE customer = $1 FOR UPDATE`,
-		customer).Scan(&active, &due, &at)
-	if err == nil && active && due {
-		at, err = billMonth(ctx, tx, customer) // writes the invoice and the next renews_at, and calls chargeLater
+// renew bills one month, and adds the job for the next.
+func renew(ctx context.Context, tx pgx.Tx, r renewal, _ *handler.Message) error {
+	b := bill{Customer: r.Customer}
+	var next time.Time
+	err := tx.QueryRow(ctx, `
+		SELECT customer || ':' || to_char(renews_at AT TIME ZONE 'UTC', 'YYYY-MM-DD'), cents, renews_at + interval '1 month'
+		FROM subscriptions WHERE customer = $1 AND version = $2 AND active
+		FOR UPDATE`, r.Customer, r.Version).Scan(&b.Invoice, &b.Cents, &next)
+	if errors.Is(err, pgx.ErrNoRows) { // it was cancelled, or its date has changed
+		return nil
 	}
-	if err != nil || !active {
+	if err != nil {
 		return err
 	}
-	return scheduleRenewal(ctx, tx, customer, at)
+	if err := issueInvoice(ctx, tx, b); err != nil {
+		return err
+	}
+	return scheduleRenewal(ctx, tx, r.Customer, next)
 }
 
+// unsubscribe leaves the job of the next renewal, which will do nothing.
 func unsubscribe(ctx context.Context, tx pgx.Tx, customer string) error {
 	tag, err := tx.Exec(ctx, `UPDATE subscriptions SET active = false WHERE customer = $1`, customer)
-	if err != nil {
-		return err
-	}
-	if tag.RowsAffected() == 0 {
+	if err == nil && tag.RowsAffected() == 0 {
 		return fmt.Errorf("there is no subscription of %q", customer)
 	}
-	_, err = billingTimers.Cancel(ctx, tx, "renew:"+customer)
 	return err
-}
-
-func billMonth(ctx context.Context, tx pgx.Tx, customer string) (next time.Time, err error) {
-	var period string
-	var invoice []byte
-	err = tx.QueryRow(ctx, `
-		WITH invoice AS (
-			INSERT INTO invoices (customer, period)
-			SELECT customer, to_char(renews_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') FROM subscriptions WHERE customer = $1
-			RETURNING period
-		)
-		UPDATE subscriptions SET renews_at = renews_at + interval '1 month' FROM invoice WHERE customer = $1
-		RETURNING period, json_build_object('customer', customer, 'period', period), renews_at`, customer).Scan(&period, &invoice, &next)
-	if err != nil {
-		return next, err
-	}
-	return next, chargeLater(ctx, tx, customer, period, invoice)
-}
-
-// chargeLater needs the id of a customer that no other tenant or database has, such as a UUID.
-func chargeLater(ctx context.Context, tx pgx.Tx, customer, period string, invoice []byte) error {
-	job := inbox.Timer{ID: customer + ":" + period, Type: "invoice.due", Key: []byte(customer), Payload: invoice}
-	return inbox.NewTimers("", "charges").Set(ctx, tx, job)
 }

@@ -41,26 +41,25 @@ func TestPrintLetters(t *testing.T) {
 }
 
 // The provider is down for three calls. The gate opens, and the message waits for the recovery.
-func TestCapturesWithoutHTTP(t *testing.T) {
+func TestReservations(t *testing.T) {
 	t.Parallel()
 
-	db := inboxtest.Database(t, `CREATE TABLE orders (id bigint, status text); INSERT INTO orders VALUES (42, 'NEW')`)
-	ledger, err := calls.New(db.Pool, calls.Config{})
-	require.NoError(t, err)
+	db := inboxtest.Database(t, `CREATE TABLE reservations (id text, sku text)`)
 	var sent atomic.Int32
-	consumer := manual.CapturesWithoutHTTP(ledger, nil, func(context.Context, string, int64) ([]byte, error) {
+	consumer, err := manual.Reservations(db.Pool, nil, func(context.Context, string, string, int) (string, error) {
 		if sent.Add(1) <= 3 {
-			return nil, calls.NotSent(errors.New("connection refused"))
+			return "", calls.NotSent(errors.New("connection refused"))
 		}
-		return []byte("captured"), nil
+		return "r1", nil
 	})
+	require.NoError(t, err)
 
 	require.NoError(t, runOn(t.Context(), db.Pool, consumer,
-		&handler.Message{ID: "evt_1", Payload: []byte(`{"order": 42, "cents": 100}`)}))
+		&handler.Message{ID: "evt_1", Payload: []byte(`{"sku": "tea", "count": 2}`)}))
 
-	var status string
-	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT status FROM orders`).Scan(&status))
-	require.Equal(t, "captured", status)
+	var id string
+	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT id FROM reservations`).Scan(&id))
+	require.Equal(t, "r1", id)
 	gate := consumer.Config.Gates[0].Stats()
 	require.EqualValues(t, 1, gate.Opened)
 	require.Equal(t, breaker.Closed, gate.State)

@@ -2,6 +2,7 @@ package inboxtest_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -12,6 +13,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/jobs"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -25,7 +27,7 @@ func TestOrderIsShipped(t *testing.T) {
 
 	outcome := inboxtest.Deliver(t, db, orders, handler.Message{Type: "order.paid", Payload: []byte(`{"id": 7}`)})
 	require.Equal(t, handler.Processed, outcome)
-	inboxtest.Drain(t, db, orders, shipping)
+	inboxtest.Advance(t, db, 0, orders, shipping)
 
 	var events []string
 	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT array_agg(type ORDER BY seq) FROM semel.events`).Scan(&events))
@@ -33,14 +35,18 @@ func TestOrderIsShipped(t *testing.T) {
 }
 
 func consumers() (orders, shipping semel.Consumer) {
-	orders = semel.Consumer{Name: "orders", Handler: func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		return inbox.NewTimers("", "shipping").Set(ctx, tx, inbox.Timer{ID: "ship:" + msg.ID, Payload: msg.Payload})
-	}}
-	shipping = semel.Consumer{Name: "shipping", Handler: func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if err := handler.JSON(ship)(ctx, tx, msg); err != nil {
+	queue := jobs.NewQueue("shipping", inbox.Config{})
+	shipment := jobs.Define(queue, "ship", jobs.Spec[order]{ID: func(o order) string { return fmt.Sprint(o.ID) }})
+
+	orders = semel.Consumer{Name: "orders", Handler: handler.JSON(func(ctx context.Context, tx pgx.Tx, o order, _ *handler.Message) error {
+		_, err := shipment.Add(ctx, tx, o)
+		return err
+	})}
+	shipping = queue.Consumer(shipment.Handle(func(ctx context.Context, tx pgx.Tx, o order, msg *handler.Message) error {
+		if err := ship(ctx, tx, o, msg); err != nil {
 			return err
 		}
-		return outbox.Write(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: "7", Type: "order.shipped", Payload: msg.Payload})
-	}}
+		return outbox.Write(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: fmt.Sprint(o.ID), Type: "order.shipped", Payload: msg.Payload})
+	}))
 	return orders, shipping
 }
