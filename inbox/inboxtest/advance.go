@@ -48,6 +48,7 @@ func ExpectDeadLetter(t testing.TB, db *DB, consumer semel.Consumer, id string) 
 	t.Helper()
 	if db == nil {
 		t.Fatalf("inboxtest: expect a dead letter: the database is nil")
+		return
 	}
 	expected := expectedLetter{consumer: addressOf(consumer), id: id}
 	db.expected.Store(expected, true)

@@ -19,7 +19,7 @@ type Queue struct {
 // an unexported alias, so its public API does not grow.
 type QueueLink struct{ queue *Queue }
 
-func (l *QueueLink) link() *QueueLink { return l } //nolint:unused // it is called through an interface
+func (l *QueueLink) link() *QueueLink { return l }
 
 // linked is a pointer to a semel.Consumer.
 type linked interface{ link() *QueueLink }
