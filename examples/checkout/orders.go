@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -30,9 +31,17 @@ func (o order) Validate() error {
 	return nil
 }
 
-var expiry = inbox.NewTimers("", "expiry") // the default schema, and the timers' consumer
+// unpaidOrder is the payload of the job that expires an order.
+type unpaidOrder struct {
+	ID string `json:"id"`
+}
 
-// placeOrder commits the order, its timer, its event and the response together.
+var (
+	expiries = jobs.NewQueue("expiry", inbox.Config{})
+	expiry   = jobs.Define(expiries, "expire", jobs.Spec[unpaidOrder]{ID: func(o unpaidOrder) string { return o.ID }})
+)
+
+// placeOrder commits the order, its expiry job, its event and the response together.
 func placeOrder(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
 	var o order
 	if json.NewDecoder(r.Body).Decode(&o) != nil || o.Validate() != nil {
@@ -44,7 +53,7 @@ func placeOrder(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, `INSERT INTO orders (id, cents) VALUES ($1, $2)`, o.ID, o.Cents); err != nil {
 		return err
 	}
-	if err := expiry.Set(ctx, tx, inbox.Timer{ID: o.ID, After: 30 * time.Minute, Payload: []byte(o.ID)}); err != nil {
+	if _, err := expiry.After(30*time.Minute).Add(ctx, tx, unpaidOrder{ID: o.ID}); err != nil {
 		return err
 	}
 	w.Header().Set("Location", "/orders/"+o.ID)
@@ -69,8 +78,8 @@ func move(ctx context.Context, tx pgx.Tx, id, from, to string) error {
 	return writeEvent(ctx, tx, "order."+to, order{ID: id})
 }
 
-func expireOrder(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-	return move(ctx, tx, string(msg.Payload), "unpaid", "expired")
+func expireOrder(ctx context.Context, tx pgx.Tx, o unpaidOrder, _ *handler.Message) error {
+	return move(ctx, tx, o.ID, "unpaid", "expired")
 }
 
 type chargeEvent struct {

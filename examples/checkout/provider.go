@@ -2,51 +2,56 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/provider"
 )
 
-type provider struct {
-	url, apiKey string
-	client      *http.Client
+// newBank describes the payment provider. Take these values from your provider's documentation.
+func newBank(pool *pgxpool.Pool, s settings) (*provider.Provider, error) {
+	return provider.New(pool, provider.Config{
+		URL:       s.providerURL,
+		Header:    http.Header{"Authorization": {"Bearer " + s.providerKey}},
+		KeyHeader: "Idempotency-Key",
+		Calls:     calls.Options{KeyTTL: time.Hour},
+	})
 }
 
-// charge runs outside any transaction. The ledger supplies the key.
-func (p provider) charge(ctx context.Context, key string, o order) ([]byte, error) {
-	form := url.Values{"order": {o.ID}, "cents": {fmt.Sprint(o.Cents)}, "card": {o.Card}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url+"/charges", strings.NewReader(form.Encode()))
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Header.Set("Authorization", "Bearer "+p.apiKey)
-	req.Header.Set("Idempotency-Key", key)
-	resp, err := p.client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	err = httpbreaker.Check(resp) // turns a failed status into an error
-	if refusal, ok := errors.AsType[*httpbreaker.StatusError](err); ok && refusal.StatusCode == http.StatusPaymentRequired {
-		return []byte("declined"), nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	return []byte("accepted"), nil
+// charge has the fields of the provider's response that the shop needs.
+type charge struct {
+	Status string `json:"status"`
 }
 
-// recordCharge gets the result of charge, in the message's transaction.
-func recordCharge(ctx context.Context, tx pgx.Tx, o order, result []byte, _ *handler.Message) error {
-	if string(result) == "declined" {
+// Declined lets a response with the status 402 reach recordCharge as a result.
+func (c charge) Declined() bool { return c.Status == "declined" }
+
+// chargeCard returns the call that charges the card of an order, unless the order has expired meanwhile.
+func chargeCard(pool *pgxpool.Pool) provider.Call[order, charge] {
+	return provider.Call[order, charge]{
+		If: func(ctx context.Context, o order) (isUnpaid bool, err error) {
+			err = pool.QueryRow(ctx, `SELECT state = 'unpaid' FROM orders WHERE id = $1`, o.ID).Scan(&isUnpaid)
+			return isUnpaid, err
+		},
+		Request: func(o order) provider.Request {
+			form := url.Values{"order": {o.ID}, "cents": {fmt.Sprint(o.Cents)}, "card": {o.Card}}
+			return provider.Request{Path: "/charges", Body: form}
+		},
+		Declines: []int{http.StatusPaymentRequired},
+		Then:     recordCharge,
+	}
+}
+
+// recordCharge gets the provider's response, in the message's transaction.
+func recordCharge(ctx context.Context, tx pgx.Tx, o order, c charge, _ *handler.Message) error {
+	if c.Declined() {
 		return move(ctx, tx, o.ID, "unpaid", "declined")
 	}
 	return nil // a webhook will report the payment

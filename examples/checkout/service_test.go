@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -23,7 +24,6 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/inbox/inboxtest/embedded"
 	"github.com/semel-go/semel/transports/webhook"
@@ -99,6 +99,27 @@ func TestCheckout_Downtime(t *testing.T) {
 	resumePayments()
 	shop.awaitEvents(t, first, "order.placed", "order.paid")
 	require.Equal(t, map[string]int{first: 1, second: 1}, shop.provider.charges())
+}
+
+// An order expires while the consumer that charges is paused. Its card is not charged afterwards.
+func TestCheckout_ExpiredBeforeCharge(t *testing.T) {
+	t.Parallel()
+
+	shop := newShop(t)
+	resumeCharges := shop.pause(t, "charges")
+	shop.start(t)
+	expired := shop.order(t, "key-1", "good")
+	shop.expire(t, expired)
+	shop.awaitEvents(t, expired, "order.placed", "order.expired")
+
+	resumeCharges()
+	retryUntil(t, "both events are processed", func() bool {
+		var processed int
+		require.NoError(t, shop.pool.QueryRow(t.Context(),
+			`SELECT count(*) FROM semel.processed WHERE consumer = 'charges'`).Scan(&processed))
+		return processed == 2
+	})
+	require.Empty(t, shop.provider.charges())
 }
 
 // testShop is the service, with a database, a Kafka and a provider of its own.
@@ -219,16 +240,17 @@ func (s *testShop) postWebhook(t *testing.T, id, orderID string) (status int) {
 	return s.do(req).Code
 }
 
-// expire makes the timers of these orders due now.
+// expire makes the expiry jobs of these orders due now.
 func (s *testShop) expire(t *testing.T, orderIDs ...string) {
 	t.Helper()
 	for _, id := range orderIDs {
 		require.NoError(t, pgx.BeginFunc(t.Context(), s.pool, func(tx pgx.Tx) error {
-			// A cancelled timer must stay cancelled, so only one that is still scheduled is set again.
-			if scheduled, err := expiry.Cancel(t.Context(), tx, id); err != nil || !scheduled {
+			// A cancelled job must stay cancelled, so only one that is still scheduled is added again.
+			if scheduled, err := expiry.Cancel(t.Context(), tx, unpaidOrder{ID: id}); err != nil || !scheduled {
 				return err
 			}
-			return expiry.Set(t.Context(), tx, inbox.Timer{ID: id, Payload: []byte(id)})
+			_, err := expiry.Add(t.Context(), tx, unpaidOrder{ID: id})
+			return err
 		}))
 	}
 }
@@ -273,6 +295,7 @@ func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer p.mu.Unlock()
 	if r.FormValue("card") == "empty" {
 		w.WriteHeader(http.StatusPaymentRequired)
+		_, _ = io.WriteString(w, `{"status": "declined"}`)
 		return
 	}
 	p.requests++
@@ -284,7 +307,9 @@ func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.orders[r.Header.Get("Idempotency-Key")] = r.FormValue("order")
 	if p.requests == 2 {
 		w.WriteHeader(http.StatusGatewayTimeout)
+		return
 	}
+	_, _ = io.WriteString(w, `{"status": "pending"}`)
 }
 
 // charges returns the number of charges of each order.

@@ -155,14 +155,13 @@ func TestAPI_WrongDocument(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	b := setup(t)
-	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.config().Schema})
-	require.NoError(t, err)
 	account, _, _ := serveProvider(t, false)
 	account.URL = server.URL
-	a := newAPI(account, ledger, slog.New(slog.DiscardHandler))
+	a, err := newAPI(b.Pool, account, b.Name, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
 
 	_, err = a.create(t.Context(), "k", document{Number: "INV-o1"})
 	require.ErrorContains(t, err, "a different document")
-	_, _, err = a.find(t.Context(), "INV-o1")
+	_, _, err = a.find(t.Context(), calls.Call{}, document{Number: "INV-o1"})
 	require.ErrorContains(t, err, "a different document")
 }

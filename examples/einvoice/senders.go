@@ -9,7 +9,6 @@ import (
 
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/inbox"
 )
 
@@ -30,20 +29,19 @@ func runSender(ctx context.Context, c childConfig) error {
 // newSenders returns a service with one consumer for each provider. The adapter
 // stores messages in their inboxes, and the sender processes run the service.
 func newSenders(pool *pgxpool.Pool, c childConfig) (*semel.Service, error) {
-	ledger, err := calls.New(pool, calls.Config{Schema: c.Schema, Grace: callGrace, Logger: c.Logger()})
-	if err != nil {
-		return nil, err
-	}
 	cfg := semel.Config{Logger: c.Logger()}
 	for _, account := range c.Accounts {
-		api := newAPI(account, ledger, c.Logger())
+		api, err := newAPI(pool, account, c.Schema, c.Logger())
+		if err != nil {
+			return nil, err
+		}
 		cfg.Consumers = append(cfg.Consumers, semel.Consumer{
 			Name:    senderPrefix + api.Name,
-			Handler: sendDocument(api, ledger),
+			Handler: sendDocument(api),
 			Config: inbox.Config{
 				Schema:          c.Schema,
 				Workers:         4,
-				Gates:           []*breaker.Breaker{api.breaker},
+				Gates:           []*breaker.Breaker{api.provider.Breaker()},
 				Ordering:        inbox.Strict,
 				HandlerTimeout:  3 * callTimeout, // covers a query and a call
 				Lease:           6 * callTimeout, // delay before a killed process's messages are taken over

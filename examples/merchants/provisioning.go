@@ -1,36 +1,52 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
-	"net/http"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/provider"
 )
 
 // callTimeout bounds a call to the configuration API.
 const callTimeout = 2 * time.Second
 
 // runProvisioning is the consumer that configures each approved merchant
-// through an external API.
-//
-// The call is not part of the transaction. It is repeated if the response is
-// lost or the process dies before the commit. The merchant ID as idempotency
-// key makes repeats harmless, so the call needs no ledger.
+// through an external API. While that API is unavailable, the events wait in Kafka.
 func runProvisioning(ctx context.Context, c childConfig) error {
-	client := &http.Client{Timeout: callTimeout}
-	prepare := func(ctx context.Context, e approved, _ *handler.Message) (struct{}, error) {
-		return struct{}{}, configure(ctx, client, c.API, e)
+	pool, err := c.Pool(ctx, consumerConnections)
+	if err != nil {
+		return err
 	}
-	return consume(ctx, c, provisioning, inbox.Config{HandlerTimeout: 2 * callTimeout}, handler.Prepared(prepare, recordProvisioned))
+	defer pool.Close()
+	api, err := newConfigurationAPI(pool, c)
+	if err != nil {
+		return err
+	}
+	config := inbox.Config{HandlerTimeout: 2 * callTimeout, Gates: []*breaker.Breaker{api.Breaker()}}
+	return consume(ctx, pool, c, provisioning, config, configure(api))
+}
+
+func newConfigurationAPI(pool *pgxpool.Pool, c childConfig) (*provider.Provider, error) {
+	return provider.New(pool, provider.Config{
+		URL:       c.API,
+		KeyHeader: "Idempotency-Key",
+		Calls:     calls.Options{KeyTTL: 24 * time.Hour, Timeout: callTimeout},
+		Ledger:    calls.Config{Schema: c.Schema, Logger: c.Logger()},
+		Transport: httpbreaker.Config{
+			// This API refuses credentials for all merchants or for none, so the first refusal opens the breaker.
+			Breaker: breaker.Config{Refusals: 1},
+			Logger:  c.Logger(),
+		},
+	})
 }
 
 // Validate runs before the call, so an invalid event never reaches the API.
@@ -41,32 +57,17 @@ func (e approved) Validate() error {
 	return nil
 }
 
-// configure requests a merchant's configuration. It runs before the
-// transaction, so no database connection waits for the API.
-func configure(ctx context.Context, client *http.Client, api string, e approved) error {
-	body, err := json.Marshal(configuration{MerchantID: e.MerchantID})
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, api+"/configurations", bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Idempotency-Key", e.MerchantID)
-	resp, err := client.Do(req)
-	if err != nil {
-		return fmt.Errorf("configure merchant %q: %w", e.MerchantID, err)
-	}
-	defer resp.Body.Close()                                      //nolint:errcheck // it was only read
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 1<<16)) // so that the connection can be used again
-	switch {
-	case resp.StatusCode < 300:
-		return nil
-	case resp.StatusCode == http.StatusBadRequest, resp.StatusCode == http.StatusUnprocessableEntity:
-		return handler.Permanent(fmt.Errorf("configure merchant %q: API rejected the request with %s", e.MerchantID, resp.Status))
-	default: // also an expired key or a rate limit, which is no fault of this message
-		return fmt.Errorf("configure merchant %q: API returned %s", e.MerchantID, resp.Status)
-	}
+// configure returns the handler that requests a merchant's configuration.
+//
+// The call runs before the transaction, so no database connection waits for the API.
+// If its response is lost, it is repeated under the same idempotency key.
+func configure(api *provider.Provider) handler.Func {
+	return provider.Call[approved, struct{}]{
+		Request: func(e approved) provider.Request {
+			return provider.Request{Path: "/configurations", Body: configuration{MerchantID: e.MerchantID}}
+		},
+		Then: recordProvisioned,
+	}.At(api).Func()
 }
 
 // recordProvisioned records that a merchant is configured.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/examples/internal/broker"
@@ -66,14 +67,11 @@ func runRelay(ctx context.Context, c childConfig) error {
 	return relay.Run(ctx)
 }
 
+// consumerConnections is the size of a consumer's pool: four for its workers, and two more.
+const consumerConnections = 6
+
 // consume runs a consumer of the topic.
-func consume(ctx context.Context, c childConfig, consumer string, config inbox.Config, h handler.Func) error {
-	const workers = 4
-	pool, err := c.Pool(ctx, workers+2)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
+func consume(ctx context.Context, pool *pgxpool.Pool, c childConfig, consumer string, config inbox.Config, h handler.Func) error {
 	config.Schema, config.DrainTimeout, config.Logger = c.Schema, 5*time.Second, c.Logger()
 	config.Ordering = inbox.Strict // a merchant's later events wait for a failed one
 	in, err := inbox.New(pool, consumer, handler.Mux(map[string]handler.Func{approvedEvent: h}, nil), config)

@@ -12,7 +12,12 @@ import (
 
 // runSearchIndex is the consumer that indexes approved merchants.
 func runSearchIndex(ctx context.Context, c childConfig) error {
-	return consume(ctx, c, searchIndex, inbox.Config{}, handler.JSON(index))
+	pool, err := c.Pool(ctx, consumerConnections)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	return consume(ctx, pool, c, searchIndex, inbox.Config{}, handler.JSON(index))
 }
 
 // index adds a merchant to the index. It is not idempotent.

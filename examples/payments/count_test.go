@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/examples/internal/programtest"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -22,15 +23,17 @@ const (
 
 type testBundle struct {
 	programtest.Schema
-	in *inbox.Inbox
+	in     *inbox.Inbox
+	expiry jobs.Kind[unpaidOrder]
 }
 
 // setup creates the service in a new schema.
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	b := &testBundle{Schema: program.Schema(t, tablesSQL)}
+	b.expiry, _ = newExpiry(inbox.Config{Schema: b.Name})
 	var err error
-	b.in, err = inbox.New(b.Pool, payments, newHandler(b.Name, outbox.NewWriter(b.Name), refuseType), inbox.Config{Schema: b.Name, Logger: slog.New(slog.DiscardHandler)})
+	b.in, err = inbox.New(b.Pool, payments, newHandler(b.Name, outbox.NewWriter(b.Name), b.expiry, refuseType), inbox.Config{Schema: b.Name, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	return b
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/jobs"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -32,11 +32,10 @@ type orderPaid struct {
 // order. The version guard marks outdated events as superseded, so a refunded
 // payment never becomes paid again. It is optional, because the events of -input
 // may lack a time or a payment's ID. If your provider always sends both, remove Optional.
-func newHandler(schemaName string, events outbox.Writer, fallback handler.Func) handler.Func {
-	timers := inbox.NewTimers(schemaName, expiry)
+func newHandler(schemaName string, events outbox.Writer, expiry jobs.Kind[unpaidOrder], fallback handler.Func) handler.Func {
 	newest := dedup.NewStore(schemaName).VersionGuard(dedup.GuardConfig{Kind: "payment", Entity: paymentOf, Version: dedup.ByTime, Optional: true})
 	paid := func(ctx context.Context, tx pgx.Tx, e event, msg *handler.Message) error {
-		return bookPaid(ctx, tx, events, timers, e.object(), msg)
+		return bookPaid(ctx, tx, events, expiry, e.object(), msg)
 	}
 	return handler.Mux(map[string]handler.Func{
 		"payment_intent.succeeded":      newest(handler.JSON(paid)),
@@ -56,13 +55,13 @@ func newHandler(schemaName string, events outbox.Writer, fallback handler.Func) 
 
 // bookPaid marks the order as paid, credits the customer, cancels the order's
 // expiry and writes the event for shipping and invoicing.
-func bookPaid(ctx context.Context, tx pgx.Tx, events outbox.Writer, timers inbox.Timers, p payment, msg *handler.Message) error {
+func bookPaid(ctx context.Context, tx pgx.Tx, events outbox.Writer, expiry jobs.Kind[unpaidOrder], p payment, msg *handler.Message) error {
 	order, err := book(ctx, tx, msg, p, state{paid: p.Amount})
 	if err != nil {
 		return err
 	}
-	if order.hasTimer {
-		if _, err := timers.Cancel(ctx, tx, order.id); err != nil {
+	if order.canExpire {
+		if _, err := expiry.Cancel(ctx, tx, unpaidOrder{ID: order.id}); err != nil {
 			return err
 		}
 	}
@@ -97,8 +96,8 @@ type bookedOrder struct {
 	id       string
 	sequence int64
 
-	// hasTimer reports that the order was placed through the API.
-	hasTimer bool
+	// canExpire reports that the order was placed through the API.
+	canExpire bool
 }
 
 // book records the state of a payment and applies the difference to the order
@@ -128,7 +127,7 @@ func book(ctx context.Context, tx pgx.Tx, msg *handler.Message, p payment, now s
 		SET paid = o.paid + excluded.paid, refunded = o.refunded + excluded.refunded, declined = o.declined + excluded.declined,
 		    sequence = o.sequence + 1
 		RETURNING sequence, cart IS NOT NULL`,
-		order.id, account, paid, refunded, now.declined).Scan(&order.sequence, &order.hasTimer); err != nil {
+		order.id, account, paid, refunded, now.declined).Scan(&order.sequence, &order.canExpire); err != nil {
 		return order, err
 	}
 	if _, err := tx.Exec(ctx, `

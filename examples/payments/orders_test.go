@@ -11,7 +11,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/idempotency"
-	"github.com/semel-go/semel/inbox"
 )
 
 // post sends POST /orders.
@@ -23,11 +22,11 @@ func (b *testBundle) post(t *testing.T, key, body string) *httptest.ResponseReco
 	r.Header.Set(accountHeader, "cus_1")
 	r.Header.Set("Idempotency-Key", key)
 	w := httptest.NewRecorder()
-	keys.Handler(placeOrder(inbox.NewTimers(b.Name, expiry))).ServeHTTP(w, r)
+	keys.Handler(placeOrder(b.expiry)).ServeHTTP(w, r)
 	return w
 }
 
-// place places an order, and postpones its timer so that it cannot become due during the test.
+// place places an order, and postpones its expiry job so that it cannot become due during the test.
 func (b *testBundle) place(t *testing.T, key, cart string) (id string) {
 	t.Helper()
 	w := b.post(t, key, `{"cart":"`+cart+`"}`)
@@ -44,12 +43,12 @@ func (b *testBundle) pay(t *testing.T, order string) {
 	require.Equal(t, handler.Processed, outcome)
 }
 
-// expire runs the handler of an order's timer.
+// expire runs the handler of an order's expiry job.
 func (b *testBundle) expire(t *testing.T, order string) {
 	t.Helper()
 	tx, err := b.Pool.Begin(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, expireOrder(t.Context(), tx, &handler.Message{ID: order}))
+	require.NoError(t, expireOrder(t.Context(), tx, unpaidOrder{ID: order}, &handler.Message{}))
 	require.NoError(t, tx.Commit(t.Context()))
 }
 
@@ -61,7 +60,7 @@ func TestOrders_ExpireUnlessPaid(t *testing.T) {
 	require.Equal(t, paid, b.place(t, "a", "1"))
 
 	b.pay(t, paid)
-	require.ElementsMatch(t, []string{unpaid, late}, b.Texts(t, `SELECT message FROM semel.stored`))
+	require.ElementsMatch(t, []string{"expire:" + unpaid, "expire:" + late}, b.Texts(t, `SELECT message FROM semel.stored`))
 	for _, order := range []string{paid, unpaid, late} {
 		b.expire(t, order)
 	}

@@ -51,13 +51,14 @@ func serve(ctx context.Context, pool *pgxpool.Pool, server *http.Server, s setti
 		return err
 	}
 
-	notifier := outbox.NewNotifier(pool, s.Schema)
-	h := newHandler(s.Schema, outbox.NewWriter(s.Schema).AfterCommit(notifier.Wake), s.Fallback)
 	config := inbox.Config{Schema: s.Schema, HandlerTimeout: lease / 2, Lease: lease}
+	expiry, expiryConsumer := newExpiry(config)
+	notifier := outbox.NewNotifier(pool, s.Schema)
+	h := newHandler(s.Schema, outbox.NewWriter(s.Schema).AfterCommit(notifier.Wake), expiry, s.Fallback)
 	service, err := semel.New(pool, semel.Config{
 		Consumers: []semel.Consumer{
 			{Name: payments, Handler: handler.Chain(h, handler.Log(s.Logger)), Config: config},
-			{Name: expiry, Handler: expireOrder, Config: config},
+			expiryConsumer,
 		},
 		Relays: []semel.Relay{{
 			Publisher: publisher.To(s.Topic),
@@ -78,7 +79,7 @@ func serve(ctx context.Context, pool *pgxpool.Pool, server *http.Server, s setti
 		return err
 	}
 	mux := http.NewServeMux()
-	mux.Handle("POST /orders", keys.Handler(placeOrder(inbox.NewTimers(s.Schema, expiry))))
+	mux.Handle("POST /orders", keys.Handler(placeOrder(expiry)))
 	mux.Handle("POST /webhooks/stripe", hook)
 	mux.HandleFunc("GET /readyz", service.ServeReady)
 	mux.HandleFunc("GET /livez", service.ServeLive)
