@@ -19,3 +19,12 @@ func TestChaos_Calls(t *testing.T) {
 
 	runCampaign(t, campaign.Config{Brokers: []wire.Broker{wire.Calls}}, wire.CallPoints())
 }
+
+// The same kills and faults meet a client that declares its calls with package provider.
+// More than half of its messages reach their call through a kind of package jobs.
+func TestChaos_TypedCalls(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	runCampaign(t, campaign.Config{Brokers: []wire.Broker{wire.TypedCalls}}, wire.CallPoints())
+}

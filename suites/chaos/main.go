@@ -4,7 +4,7 @@
 //
 //	go run ./suites/chaos -n 300
 //	SEMEL_TEST_BATCH=10 go run ./suites/chaos -n 300
-//	go run ./suites/chaos -n 150 -broker calls
+//	go run ./suites/chaos -n 150 -broker calls,typed-calls
 //	go run ./suites/chaos -n 60 -broker archive
 //	go run ./suites/chaos -point flapping-dependency,flapping-database
 //	go run ./suites/chaos -n 50 -mutant no-claim -broker memory,kafka -point after-commit
@@ -96,7 +96,7 @@ func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 	flags.StringVar(&p.consumers.Mutant, "mutant", "", "build the consumers, or the relays, with this mutant")
 	points := flags.String("point", "", fmt.Sprintf("any of %v for consumers, %v for relays, %v for calls, %v for an archive, %v for pauses, comma-separated; empty is all", wire.Points(), wire.RelayPoints(), wire.CallPoints(), wire.ArchivePoints(), wire.FlapPoints()))
 	engine := flags.String("engine", "", "engine of the relays: polling (the default) or replication")
-	allBrokers := append(wire.Brokers(), wire.Calls, wire.Archive)
+	allBrokers := slices.Concat(wire.Brokers(), wire.CallBrokers(), []wire.Broker{wire.Archive})
 	brokers := flags.String("broker", "", fmt.Sprintf("any of %v, comma-separated; empty is all for consumers, and Kafka for relays", allBrokers))
 	if err := flags.Parse(args); err != nil {
 		return p, err
@@ -125,7 +125,7 @@ func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 	}
 	fleet.Old = p.consumers.Old
 	if fleet.Old != "" {
-		p.consumers.Brokers = intersect(p.consumers.Brokers, append(wire.Brokers(), wire.Calls))
+		p.consumers.Brokers = intersect(p.consumers.Brokers, append(wire.Brokers(), wire.CallBrokers()...))
 		p.flaps = nil
 	}
 	if len(p.consumers.Brokers) == 0 || p.consumers.Groups() == 0 {

@@ -19,17 +19,22 @@ type client struct {
 	trap   *trap
 }
 
-// newClient returns a client whose breaker opens only briefly.
 func newClient(url string, ledger *calls.Ledger, trap *trap) *client {
 	c := &client{url: url, trap: trap}
-	c.sender = httpbreaker.New(httpbreaker.Config{
-		Breaker:    breaker.Config{OpenFor: 50 * time.Millisecond, OpenMax: 200 * time.Millisecond},
-		Budget:     breaker.BudgetConfig{PerSecond: 100},
-		MaxRate:    ledger.Rate(wire.CallRate, time.Second),
-		Login:      func(ctx context.Context, _ string) (httpbreaker.Token, error) { return c.keyless().LogIn(ctx) },
-		TokenHosts: []string{url},
-	}).Client()
+	config := transportConfig()
+	config.MaxRate = ledger.Rate(wire.CallRate, time.Second)
+	config.Login = func(ctx context.Context, _ string) (httpbreaker.Token, error) { return c.keyless().LogIn(ctx) }
+	config.TokenHosts = []string{url}
+	c.sender = httpbreaker.New(config).Client()
 	return c
+}
+
+// transportConfig returns the settings of a breaker that opens only briefly.
+func transportConfig() httpbreaker.Config {
+	return httpbreaker.Config{
+		Breaker: breaker.Config{OpenFor: 50 * time.Millisecond, OpenMax: 200 * time.Millisecond},
+		Budget:  breaker.BudgetConfig{PerSecond: 100},
+	}
 }
 
 func (c *client) keyless() *provider.Client { return &provider.Client{URL: c.url, HTTP: c.sender} }
@@ -38,7 +43,7 @@ func (c *client) keyless() *provider.Client { return &provider.Client{URL: c.url
 func (c *client) create(kind string, heard func()) func(context.Context, string, provider.Invoice) ([]byte, error) {
 	return func(ctx context.Context, key string, invoice provider.Invoice) ([]byte, error) {
 		to := c.keyless()
-		to.Keyed = kind == wire.Keyed || kind == wire.KeyedAsked
+		to.Keyed = hasKeys(kind)
 		to.Heard = func() {
 			heard()
 			c.trap.pass(wire.AfterSend)
@@ -53,15 +58,9 @@ func (c *client) create(kind string, heard func()) func(context.Context, string,
 
 // options returns the call options for a message type.
 func (c *client) options(kind string, invoice provider.Invoice) calls.Options {
-	o := calls.Options{KeyTTL: time.Hour, Timeout: wire.CallTimeout}
-	if invoice.OnRepeat == provider.ForgetKey {
-		o.KeyTTL = provider.ShortKeyTTL
-	}
+	o := optionsOf(kind, invoice.OnRepeat)
 	if kind == wire.Keyed {
 		return o
-	}
-	if kind != wire.KeyedAsked {
-		o.KeyTTL, o.AskFirst = calls.NoKeys, kind == wire.AskedFirst
 	}
 	o.WasItDone = func(ctx context.Context, _ calls.Call) ([]byte, calls.Answer, error) {
 		receipt, found, err := c.keyless().Find(ctx, invoice.Number)
@@ -75,3 +74,18 @@ func (c *client) options(kind string, invoice provider.Invoice) calls.Options {
 	}
 	return o
 }
+
+// optionsOf returns the options for a message type, without WasItDone.
+func optionsOf(kind string, onRepeat provider.Fault) calls.Options {
+	o := calls.Options{KeyTTL: time.Hour, Timeout: wire.CallTimeout, AskFirst: kind == wire.AskedFirst}
+	switch {
+	case !hasKeys(kind):
+		o.KeyTTL = calls.NoKeys
+	case onRepeat == provider.ForgetKey:
+		o.KeyTTL = provider.ShortKeyTTL
+	}
+	return o
+}
+
+// hasKeys reports whether the calls of a message type have idempotency keys.
+func hasKeys(kind string) bool { return kind == wire.Keyed || kind == wire.KeyedAsked }

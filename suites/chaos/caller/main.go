@@ -1,6 +1,7 @@
 // Command caller is the provider client that a chaos campaign kills. It runs
 // inbox.Work with the ledger of calls. The ledger's trace hook and the
-// provider's 102 response provide the crash points.
+// provider's 102 response provide the crash points. For [wire.TypedCalls], it
+// makes the same calls with the packages provider and jobs.
 package main
 
 import (
@@ -11,7 +12,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
@@ -31,13 +31,11 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 		return err
 	}
 	defer pool.Close()
-	ledger, err := calls.New(pool, calls.Config{Schema: setup.Schema, Grace: wire.CallGrace, Trace: trap.trace})
+	h, tracer, err := newHandler(setup, orders{pool}, trap)
 	if err != nil {
 		return err
 	}
-	consumer := &consumer{pool: pool, ledger: ledger, client: newClient(setup.Provider, ledger, trap), trap: trap}
-	h := skipUnwanted(handler.Prepared(consumer.prepare, record))
-	in, err := inbox.New(pool, setup.Consumer, h, inbox.Config{
+	in, err := inbox.New(pool, setup.Consumer, skipUnwanted(h), inbox.Config{
 		Schema:         setup.Schema,
 		Workers:        setup.Workers,
 		HandlerTimeout: 3 * time.Second, // a stopped process holds its claims for this time plus the grace
@@ -50,6 +48,7 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 		Lease:          2 * time.Second,
 		WorkAhead:      setup.WorkAhead,
 		Observer:       inbox.ObserverFunc(trap.observe),
+		Tracer:         tracer,
 	})
 	if err != nil {
 		return err
@@ -57,9 +56,28 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 	return in.Work(ctx)
 }
 
+// newHandler returns the typed or the untyped handler. Only the typed one needs a tracer.
+func newHandler(setup wire.Setup, orders orders, trap *trap) (handler.Func, inbox.Tracer, error) {
+	config := calls.Config{Schema: setup.Schema, Grace: wire.CallGrace, Trace: trap.trace}
+	if setup.Broker == wire.TypedCalls {
+		typed, err := newTypedConsumer(setup, orders, config, trap)
+		if err != nil {
+			return nil, nil, err
+		}
+		return handler.JSON(typed.handle), callTracer{trap}, nil
+	}
+
+	ledger, err := calls.New(orders.pool, config)
+	if err != nil {
+		return nil, nil, err
+	}
+	untyped := &consumer{orders: orders, ledger: ledger, client: newClient(setup.Provider, ledger, trap), trap: trap}
+	return handler.Prepared(untyped.prepare, record), nil, nil
+}
+
 // consumer creates an invoice for each message, and records the receipt.
 type consumer struct {
-	pool   *pgxpool.Pool
+	orders orders
 	ledger *calls.Ledger
 	client *client
 	trap   *trap
@@ -90,12 +108,8 @@ func skipUnwanted(next handler.Func) handler.Func {
 func (c *consumer) prepare(ctx context.Context, i invoice, msg *handler.Message) (calls.Optional, error) {
 	c.trap.report(wire.Delivered, wire.CopyOf(msg))
 	result, err := c.call(ctx, i.Invoice, msg)
-	if err != nil {
-		c.trap.report(wire.Returned, wire.CopyOf(msg))
-		return result, err
-	}
-	c.trap.pass(wire.BeforeHandlerTx)
-	return result, nil
+	c.trap.callEnded(wire.CopyOf(msg), err)
+	return result, err
 }
 
 // call builds a step function for each message, because the options depend on it.
@@ -106,32 +120,20 @@ func (c *consumer) call(ctx context.Context, i provider.Invoice, msg *handler.Me
 		result, err := calls.Step(c.ledger, wire.CallStep, create, options)(ctx, i, msg)
 		return calls.Optional{Called: true, Result: result}, err
 	}
-	return calls.StepIf(c.ledger, wire.CallStep, c.isOpen, create, options)(ctx, i, msg)
+	return calls.StepIf(c.ledger, wire.CallStep, c.orders.isOpen, create, options)(ctx, i, msg)
 }
 
-func (c *consumer) isOpen(ctx context.Context, i provider.Invoice) (open bool, err error) {
-	err = c.pool.QueryRow(ctx, `SELECT NOT EXISTS (SELECT FROM cancelled WHERE number = $1)`, i.Number).Scan(&open)
-	return open, err
-}
-
-// cancellingSome returns the call of message n. It cancels every third order at the worst time: while the provider
-// has its request. If the provider refuses the token of that request, the call is rightly left out. So every sixth
-// order is cancelled after its invoice was made, and even a short run has cancellations that come too late.
+// cancellingSome returns the call of message n, during which its order may be cancelled.
 func (c *consumer) cancellingSome(n int, kind string) func(context.Context, string, provider.Invoice) ([]byte, error) {
 	return func(ctx context.Context, key string, i provider.Invoice) ([]byte, error) {
-		cancelIf := func(isChosen bool) {
-			if isChosen { // if this fails, the order stays open, which the count accepts
-				_, _ = c.pool.Exec(context.WithoutCancel(ctx), `INSERT INTO cancelled (number) VALUES ($1) ON CONFLICT DO NOTHING`, i.Number)
-			}
+		receipt, err := c.client.create(kind, func() { c.orders.cancelSomeDuringCall(ctx, n, i.Number) })(ctx, key, i)
+		if err == nil {
+			c.orders.cancelSomeAfterCall(ctx, n, i.Number)
 		}
-		receipt, err := c.client.create(kind, func() { cancelIf(n%3 == 0) })(ctx, key, i)
-		cancelIf(err == nil && n%6 == 2)
 		return receipt, err
 	}
 }
 
-// record inserts one row, whose invoice is empty if the call was left out. The table has no
-// unique key on the message, so duplicates stay visible.
 func record(ctx context.Context, tx pgx.Tx, i invoice, call calls.Optional, msg *handler.Message) error {
 	receipt := provider.Receipt{Number: i.Number}
 	if call.Called {
@@ -139,6 +141,5 @@ func record(ctx context.Context, tx pgx.Tx, i invoice, call calls.Optional, msg 
 			return handler.Permanent(err)
 		}
 	}
-	_, err := tx.Exec(ctx, `INSERT INTO receipts (message, number, invoice) VALUES ($1, $2, $3)`, msg.ID, receipt.Number, receipt.ID)
-	return err
+	return insertReceipt(ctx, tx, msg, receipt)
 }

@@ -84,6 +84,15 @@ func (t *trap) trace(_ context.Context, p calls.Point, _ calls.Call) {
 	}
 }
 
+// callEnded is called between the call of message n and the transaction of its handler.
+func (t *trap) callEnded(n int, err error) {
+	if err != nil {
+		t.report(wire.Returned, n)
+		return
+	}
+	t.pass(wire.BeforeHandlerTx)
+}
+
 // observe is the engine's Observer.
 func (t *trap) observe(_ context.Context, e inbox.Event) {
 	if e.Kind == inbox.Settled {

@@ -27,7 +27,7 @@ const (
 // programOf is the program that consumes from a broker.
 func programOf(b wire.Broker) string {
 	switch b {
-	case wire.Calls:
+	case wire.Calls, wire.TypedCalls:
 		return callerProgram
 	case wire.Archive:
 		return archiverProgram
@@ -49,7 +49,7 @@ func (c Config) buildAll(ctx context.Context, dir string) (binaries map[string]s
 			return nil, err
 		}
 	}
-	if slices.Contains(c.Brokers, wire.Calls) {
+	if slices.ContainsFunc(c.Brokers, wire.Broker.MakesCalls) {
 		binaries[providerProgram], err = build(ctx, dir, providerProgram, "")
 	}
 	return binaries, err

@@ -103,12 +103,12 @@ type campaign struct {
 func (c *campaign) runGroup(ctx context.Context, s spec) Result {
 	run := c.consumers
 	switch s.broker {
-	case wire.Calls:
+	case wire.Calls, wire.TypedCalls:
 		run = c.clients
 	case wire.Archive:
 		run = c.archivers
 	}
-	db := newStore(c.pool, fmt.Sprintf("chaos_%s_%s_%s", c.id, s.broker, strings.ReplaceAll(string(s.point), "-", "_")))
+	db := newStore(c.pool, strings.ReplaceAll(fmt.Sprintf("chaos_%s_%s_%s", c.id, s.broker, s.point), "-", "_"))
 	result := Result{spec: s}
 	err := db.create(ctx)
 	if err == nil {
@@ -136,6 +136,6 @@ func (c *campaign) logOf(s spec) func(format string, args ...any) {
 	return func(format string, args ...any) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		fmt.Fprintf(c.config.Progress, "%-8s %-13s %s\n", s.broker, s.point, fmt.Sprintf(format, args...))
+		fmt.Fprintf(c.config.Progress, "%-11s %-13s %s\n", s.broker, s.point, fmt.Sprintf(format, args...))
 	}
 }

@@ -25,7 +25,8 @@
 // faults, including crashes. Clients are killed at each point of a call, or
 // stopped until another client takes over. Invoices are counted in the
 // provider's own file. The clients share a rate limit, their tokens are revoked,
-// and some orders are cancelled before or during their call.
+// and some orders are cancelled before or during their call. The pseudo-broker
+// "typed-calls" does the same with clients that use the packages provider and jobs.
 //
 // With the pseudo-broker "archive", processes purge old published events. They
 // are killed at each point between the commit of a batch and the deletion of

@@ -15,7 +15,7 @@ type Config struct {
 	Kills int
 
 	// Points and Brokers select the groups. They default to all points, and all
-	// brokers except [wire.Calls] and [wire.Archive].
+	// brokers except [wire.CallBrokers] and [wire.Archive].
 	Points  []wire.Point
 	Brokers []wire.Broker
 
@@ -125,7 +125,7 @@ func topologyOf(broker wire.Broker, point wire.Point) topology {
 func (c Config) pointsOf(b wire.Broker) []wire.Point {
 	points := wire.Points()
 	switch b {
-	case wire.Calls:
+	case wire.Calls, wire.TypedCalls:
 		points = wire.CallPoints()
 	case wire.Archive:
 		points = wire.ArchivePoints()

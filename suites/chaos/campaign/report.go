@@ -32,7 +32,7 @@ type Result struct {
 	// Err says why the run ended early.
 	Err error
 
-	// Calls and Effects are the provider's totals, for [wire.Calls].
+	// Calls and Effects are the provider's totals, for [wire.CallBrokers].
 	Calls, Effects int
 	Repeats        Repeats
 	Cancellations  Cancellations
@@ -52,7 +52,7 @@ func (r Result) err() error {
 		return fmt.Errorf("%s on %s: %w", r.point, r.broker, r.Err)
 	case r.Kills < r.kills:
 		return fmt.Errorf("%s on %s: %d kills of %d", r.point, r.broker, r.Kills, r.kills)
-	case r.broker == wire.Calls && r.Calls <= r.Effects:
+	case r.broker.MakesCalls() && r.Calls <= r.Effects:
 		return fmt.Errorf("%s on %s: %d calls for %d effects: nothing was called twice, and so nothing is proved", r.point, r.broker, r.Calls, r.Effects)
 	}
 	return nil

@@ -1,6 +1,9 @@
 package wire
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The points of an external call, in order. [AfterSend] also applies: the
 // provider has the request and has not responded. So does [Stopped]: the
@@ -21,6 +24,16 @@ func CallPoints() []Point {
 // Calls is the pseudo-broker of the campaign in which each stored message calls
 // a provider.
 const Calls Broker = "calls"
+
+// TypedCalls is like [Calls], but the callers use the packages provider and jobs.
+// A caller from a release without those packages makes untyped calls instead.
+const TypedCalls Broker = "typed-calls"
+
+// CallBrokers returns the pseudo-brokers whose messages call a provider.
+func CallBrokers() []Broker { return []Broker{Calls, TypedCalls} }
+
+// MakesCalls reports whether b is one of [CallBrokers].
+func (b Broker) MakesCalls() bool { return slices.Contains(CallBrokers(), b) }
 
 // Types of the messages that make a call.
 const (
