@@ -25,5 +25,9 @@ cp -R ../internal/testkit "$dir/library/internal/"
 cp go.mod go.sum "$dir"
 go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
 
-go build -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
+# A revision without the typed packages runs their untyped forms instead.
+tags=
+[ -d "$dir/library/provider" ] || tags=untyped
+
+go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

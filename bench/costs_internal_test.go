@@ -68,6 +68,22 @@ func TestTrips_Costs(t *testing.T) {
 	}
 }
 
+// TestTrips_Costs holds each path to its row, but -update would accept any rise. A typed form may not
+// get a further statement or round trip that way. Only the polls of a worker may differ.
+func TestCosts_TypedFormsSendNoMore(t *testing.T) {
+	t.Parallel()
+
+	const trips, statements, polls = 0, 1, 0.1
+	table := readCosts(t)
+
+	for typed, untyped := range map[string]string{"typed_job": "timer", "typed_call": "call_with_breaker"} {
+		require.Contains(t, table, typed)
+		for _, kind := range []int{trips, statements} {
+			require.LessOrEqual(t, table[typed][kind], table[untyped][kind]+polls, "%s of %s and %s", costKinds[kind].name, typed, untyped)
+		}
+	}
+}
+
 func TestCost_RisesOver(t *testing.T) {
 	t.Parallel()
 

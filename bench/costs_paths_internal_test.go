@@ -48,8 +48,12 @@ func costPaths() []costPath {
 		{"stored", worked(inbox.Config{})},
 		{"store_and_work", storedAndWorked},
 		{"stored_batch_100", worked(batches)},
+		{"timer", addedAndRun((*database).untypedJobs)},
+		{"typed_job", addedAndRun((*database).typedJobs)},
 		{"handwritten_call", calledByHand},
-		{"call", called},
+		{"call", called((*database).callThroughLedger)},
+		{"call_with_breaker", called((*database).untypedCall)},
+		{"typed_call", called((*database).typedCall)},
 		{"handwritten_request", requestedByHand},
 		{"request", requested},
 		{"outbox_write", written},
@@ -118,12 +122,14 @@ func calledByHand(t *testing.T, _, watched *database) prepareRound {
 	return inTurn(t, watched.callByHand(provider), nil)
 }
 
-func called(t *testing.T, plain, watched *database) prepareRound {
-	provider := newProvider()
-	t.Cleanup(provider.Close)
-	h, err := watched.callThroughLedger(provider)
-	require.NoError(t, err)
-	return processed(h, inbox.Config{})(t, plain, watched)
+func called(newCall func(*database, testServer) (handler.Func, error)) openPath {
+	return func(t *testing.T, plain, watched *database) prepareRound {
+		provider := newProvider()
+		t.Cleanup(provider.Close)
+		h, err := newCall(watched, provider)
+		require.NoError(t, err)
+		return processed(h, inbox.Config{})(t, plain, watched)
+	}
 }
 
 func requestedByHand(t *testing.T, _, watched *database) prepareRound {
@@ -237,6 +243,25 @@ func storedAndWorked(t *testing.T, _, watched *database) prepareRound {
 		}
 		return err
 	}, nil)
+}
+
+// addedAndRun is the whole path of a job: its transaction, and its run by a worker that starts afterwards.
+func addedAndRun(newForm func(*database) jobForm) openPath {
+	return func(t *testing.T, _, watched *database) prepareRound {
+		form, end := newForm(watched), new(ending)
+		in := oneWorker(t, watched, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+			defer end.count(1)
+			return form.handler(ctx, tx, msg)
+		}, inbox.Config{})
+		adding := inTurn(t, watched.adding(form), nil)
+		return func(msgs []*handler.Message) func() {
+			add, run := adding(msgs), end.after(t, len(msgs), in.Work)
+			return func() {
+				add()
+				run()
+			}
+		}
+	}
 }
 
 func relayed(t *testing.T, plain, watched *database) prepareRound {
