@@ -210,6 +210,14 @@ func catalogue() []mutant {
 		{"sent-call-left-out", []proof{ // StepIf leaves out a call whose response was lost
 			clients("before-intent", 1, "lost"),
 		}},
+		{"typed-key-per-process", []proof{ // after a crash, a provider.Call is repeated under another idempotency key
+			unit("./provider", "TestCall_ContinuesAStep"),
+			typedClients("after-answer", 2, "doubled"),
+		}},
+		{"typed-result-not-loaded", []proof{ // Then gets a zero result if an earlier attempt has made the call
+			unit("./provider", "TestCall_ResultIsTheSameInARetry"),
+			typedClients("before-handler-tx", 2, "lost"),
+		}},
 		{"answer-unreplicated", []proof{ // a response does not wait for the standby
 			unit("./idempotency", "TestFailover_StandbyWasAway"),
 		}},

@@ -71,6 +71,13 @@ func clients(point string, kills int, counter string) proof {
 	}
 }
 
+// typedClients is like [clients], for clients that use package provider.
+func typedClients(point string, kills int, counter string) proof {
+	p := clients(point, kills, counter)
+	p.test = "TestChaos_TypedCalls"
+	return p
+}
+
 // archives kills archiving purges that are built with the mutant. An event must
 // then be lost.
 func archives(point string) proof {

@@ -120,6 +120,12 @@ func mutants() map[string]Mutant {
 		"turn-awaited-in-worker": {{"breaker/httpbreaker/rate.go", "case p != request.NoWait:\n\t\treturn b.queue(ctx, p)", "case true:\n\t\treturn b.queue(ctx, request.MustSend)"}},
 		"failed-login-is-sent":   {{"breaker/httpbreaker/login.go", "Err: err, notSent: true}", "Err: err}"}},
 
+		"typed-key-per-process": {
+			{"provider/attempt.go", `"context"`, `"context"; "os"`},
+			{"provider/attempt.go", "req.Header.Set(name, key)", "req.Header.Set(name, fmt.Sprint(key, os.Getpid()))"},
+		},
+		"typed-result-not-loaded": {{"provider/attempt.go", "a.results.load(ctx, stored)", "*new(R), error(nil)"}},
+
 		"mark-before-confirm": {{"outbox/internal/relay/sender.go", "published := s.publisher.Publish(ctx, msgs)", `
 			go s.publisher.Publish(context.WithoutCancel(ctx), msgs)
 			published := make([]error, len(msgs))`}},
