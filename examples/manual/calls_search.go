@@ -20,6 +20,7 @@ type taxInvoice struct {
 }
 
 // TaxInvoices returns a handler for a provider that has no idempotency keys, but finds an invoice by your reference.
+// The Config of office has a URL, no KeyHeader, and calls.NoKeys as its Calls.KeyTTL.
 func TaxInvoices(office *provider.Provider) handler.Func {
 	issue := provider.Call[sale, taxInvoice]{
 		Options: func(o *calls.Options) { o.AskFirst = true },
