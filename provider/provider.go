@@ -81,8 +81,25 @@ func (p *Provider) transportConfig() httpbreaker.Config {
 
 // logIn fetches a new token. The transport keeps it, and hides the text of an error.
 func (p *Provider) logIn(ctx context.Context, _ string) (httpbreaker.Token, error) {
-	return p.cfg.OAuth.Token(context.WithValue(ctx, oauth2.HTTPClient, p.client))
+	t, err := p.cfg.OAuth.Token(context.WithValue(ctx, oauth2.HTTPClient, p.client))
+	if err != nil {
+		return nil, err
+	}
+	margin := min(maxTokenMargin, time.Until(t.Expiry)/10)
+	return token{Token: t, renewAt: t.Expiry.Add(-margin)}, nil
 }
+
+// maxTokenMargin is how long before its expiry a long-lived token is renewed.
+const maxTokenMargin = 10 * time.Second
+
+// token is valid for at least nine tenths of its life. Package oauth2 always subtracts 10 seconds, so a token
+// with a shorter life would never be valid, and the transport would log in every second.
+type token struct {
+	*oauth2.Token
+	renewAt time.Time
+}
+
+func (t token) Valid() bool { return t.Expiry.IsZero() || time.Now().Before(t.renewAt) }
 
 // SDKClient returns the HTTP client for the provider's SDK, or for requests that you build yourself in
 // [Call.Send]. All its requests use the provider's circuit breaker and rate, whatever their host.
