@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the quick tests with the newest dependencies, in a temporary copy of the working tree.
 # go.mod names only the minimum versions, and a user's program may select any later one.
-# The variables DIR and RUN narrow the tests, as for make test.
+# The arguments go to make test, so they can narrow the tests: scripts/newest.sh DIR=inbox RUN=TestReplay
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export GOWORK=off
@@ -14,4 +14,4 @@ cd "$copy"
 go version
 go get -t -u ./... # prints each upgrade
 go mod tidy
-make test
+make test "$@"
