@@ -178,14 +178,16 @@ clusters: services-up ## fail real servers over under load (RUN=)
 	@$(with_services) SEMEL_TESTS=slow go -C suites/clusters test -vet=off -count=1 -timeout 2h -run '$(RUN)' -clusters
 
 # The soak first runs, at full size, the tests that other targets scale down.
+full_size = $(with_services) SEMEL_TESTS=long scripts/modules.sh run $(1) $(gotest) -count=1 -timeout 1h
+
 .PHONY: soak
 soak: services-up ## run for an hour under load and faults (SOAK_FOR=1h)
-	@$(call long_test,suites/systemtest) -run '^Test(Outage|Churn)_' -outage 60s -churn 2m
-	@$(call long_test,.) ./outbox/internal/relay ./internal/operator/outboxstore \
+	@$(call full_size,suites) ./systemtest -run '^Test(Outage|Churn)_' -outage 60s -churn 2m
+	@$(call full_size,.) ./outbox/internal/relay ./internal/operator/outboxstore \
 		-run '^TestPlans_(BesidePublishedRows|OfTheStore)$$' -published 5000000
-	@$(call long_test,.) ./inbox ./internal/tables/stored \
+	@$(call full_size,.) ./inbox ./internal/tables/stored \
 		-run '^Test(Plans_BesideWaitingRows|Plans_BlockedKeys|Work_ManyWaitForTheirNextAttempt|Strict_ManyBehind)$$' -waiting 1000000 -behind 10000
-	@$(call long_test,suites/inboxmodel) -run '^TestModel$$' -histories 300
+	@$(call full_size,suites) ./inboxmodel -run '^TestModel$$' -histories 300
 	@$(with_services) go -C suites run ./soak -for '$(SOAK_FOR)' -rate '$(SOAK_RATE)' -mutant '$(MUTANT)'
 
 .PHONY: bench
