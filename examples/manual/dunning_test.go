@@ -106,12 +106,12 @@ func TestDunning_IsPaid(t *testing.T) {
 }
 
 // A transfer is not yet committed when a charge on one of two replicas returns. The job waits for the
-// invoice's lock, finds the invoice paid, and refunds the charge once, although its first commit fails.
+// invoice's lock, finds the invoice paid, and refunds the charge once, although the refund's first commit fails.
 func TestDunning_TransferAndChargeAtOnce(t *testing.T) {
 	t.Parallel()
 
 	db := database(t, invoicesTable)
-	failCommits(t, db, 1, "invoices", `NEW.charge_id IS NOT NULL`)
+	failCommits(t, db, 1, "invoices", `NEW.refunded`)
 	psp := newFakePSP(t, succeeds)
 	startDunning(t, db, "7")
 	tx, err := db.Pool.Begin(t.Context())
