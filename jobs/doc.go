@@ -42,8 +42,9 @@
 //   - A marshaler without an unmarshaler.
 //   - An embedded type with a marshaler, such as time.Time, beside other fields. Give that field a name.
 //
-// A type with its own marshaler and unmarshaler is trusted. A field with the tag json:"-" is allowed: [Spec]
-// sees its value, and the handler sees zero.
+// A type with its own marshaler and unmarshaler is trusted. If a type has only an unmarshaler, [Kind.Add]
+// decodes each payload, and returns an error if that changes the value. A field with the tag json:"-" is allowed:
+// [Spec] sees its value, and the handler sees zero.
 //
 // # Changing a payload
 //
@@ -58,6 +59,8 @@
 // A key that omitempty or omitzero has left out counts as missing too. So if a type has such a field, remove
 // other fields only once the jobs that have them have finished. For a larger change, define a new kind, and
 // keep the old one until its jobs have finished. The new kind has new ids, so it does not know the old one's jobs.
+// The same applies if you move a kind to another queue: its stored jobs stay in the old one, and the new one can
+// add them again, with new idempotency keys.
 //
 // # Tenants and encryption
 //

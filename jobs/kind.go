@@ -33,7 +33,10 @@ type Spec[T any] struct {
 	ID func(T) string
 
 	// Key is optional. Jobs of one queue that have the same key, such as an account's id, are handled one at a
-	// time. An empty key is no key. [inbox.Timer.Key] describes their order, and what applies to their calls.
+	// time. An empty key is no key. [inbox.Timer.Key] describes their order.
+	//
+	// The calls and reads of [Kind.Run] can still overlap on two replicas. To prevent that, give the queue the
+	// ordering [inbox.ViaInbox].
 	Key func(T) string
 }
 
@@ -44,6 +47,9 @@ type Kind[T any] struct {
 	queue *Queue
 	typ   string
 	spec  Spec[T]
+
+	// mayChange is set if a value of T may be decoded as another one, so that Add must try that.
+	mayChange bool
 
 	// A job is due at the time at if hasTime is set, and otherwise after the delay.
 	delay   time.Duration
@@ -67,7 +73,7 @@ func Define[T any](q *Queue, typ string, spec Spec[T]) Kind[T] {
 		panic(fmt.Sprintf("jobs: kind %q: %s", typ, err))
 	}
 	q.define(typ)
-	return Kind[T]{queue: q, typ: typ, spec: spec}
+	return Kind[T]{queue: q, typ: typ, spec: spec, mayChange: typed.HasUnmarshalerAlone(reflect.TypeFor[T]())}
 }
 
 // After returns a copy of k whose jobs are due d after they are added, by the database's clock. It replaces an
@@ -100,9 +106,10 @@ func (k Kind[T]) At(t time.Time) Kind[T] {
 // calls, exactly one reports true. Above READ COMMITTED, the other one returns a serialization failure, and
 // reports false when you repeat its transaction.
 //
-// Add returns an error, and sends nothing, if [Spec.ID] is empty, if a string in value is not UTF-8, or if the
-// JSON has more than 256 KiB. If a job's handler adds that job's own id, the error is [handler.Permanent],
-// because the job would never run again: put a counter or a cursor into the id. Add does not call Validate.
+// Add returns an error, and sends nothing, if [Spec.ID] is empty, or if the JSON has more than 256 KiB. It also
+// does so if the handler would get another value, as for a string that is not UTF-8. If a job's handler adds that
+// job's own id, the error is [handler.Permanent], because the job would never run again: put a counter or a cursor
+// into the id. Add does not call Validate.
 func (k Kind[T]) Add(ctx context.Context, tx pgx.Tx, value T) (added bool, err error) {
 	timer, err := k.timerOf(ctx, value)
 	if err != nil {
@@ -195,6 +202,9 @@ func (k Kind[T]) timerOf(ctx context.Context, value T) (inbox.Timer, error) {
 		timer.Key = []byte(k.spec.Key(value))
 	}
 	timer.Payload, err = encode(&value)
+	if err == nil && k.mayChange {
+		_, err = typed.DecodeUnchanged[T](timer.Payload)
+	}
 	return timer, err
 }
 

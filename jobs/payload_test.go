@@ -3,7 +3,10 @@ package jobs_test
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"math/big"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -172,4 +175,55 @@ func TestPayload_RoundTrip(t *testing.T) {
 
 	want.Ignored = ""
 	require.Equal(t, want, got)
+}
+
+// euros reads a webhook's 12.50 as 1250 cents, but has no marshaler that writes 12.50 again.
+type euros int64
+
+func (e *euros) UnmarshalJSON(text []byte) error {
+	amount, err := strconv.ParseFloat(string(text), 64)
+	*e = euros(math.Round(amount * 100))
+	return err
+}
+
+// enveloped reads its id from a webhook's envelope, but does not write that envelope.
+type enveloped struct{ ID string }
+
+func (e *enveloped) UnmarshalJSON(text []byte) error {
+	var envelope struct{ Data struct{ ID string } }
+	err := json.Unmarshal(text, &envelope)
+	e.ID = envelope.Data.ID
+	return err
+}
+
+// lenient accepts a number with or without quotes, so it also reads its own JSON.
+type lenient int64
+
+func (l *lenient) UnmarshalJSON(text []byte) error {
+	n, err := strconv.ParseInt(strings.Trim(string(text), `"`), 10, 64)
+	*l = lenient(n)
+	return err
+}
+
+// A payload reuses a webhook's type, which has only an unmarshaler. Add refuses a value that the handler would get
+// as zero or as another amount, and accepts one that arrives unchanged.
+func TestPayload_UnmarshalerAlone(t *testing.T) {
+	t.Parallel()
+
+	type refund struct {
+		Amounts []euros
+		Event   *enveloped
+		Count   lenient
+	}
+	b := setup(t)
+	queue := b.newQueue(inbox.Config{})
+	send := jobs.Define(queue, "refund", jobs.Spec[refund]{ID: func(refund) string { return "1" }})
+
+	for _, changed := range []refund{{Amounts: []euros{1250}}, {Event: &enveloped{ID: "evt_1"}}} {
+		tx := b.begin(t, pgx.ReadCommitted)
+		_, err := send.Add(t.Context(), tx, changed)
+		require.ErrorContains(t, err, "needs a matching marshaler")
+		require.NoError(t, tx.Rollback(t.Context()))
+	}
+	require.True(t, commit(t, b, send.Add, refund{Count: 3}))
 }
