@@ -45,6 +45,7 @@ func TestCall_AtRefuses(t *testing.T) {
 		{name: "NoKeyTTL", at: charge[payment]().At, want: "KeyTTL is not set"},
 		{name: "NoKeyHeader", cfg: provider.Config{Calls: calls.PayPal()}, at: charge[payment]().At, want: `set Config.KeyHeader, such as "PayPal-Request-Id"`},
 		{name: "KeysOfOneCall", cfg: withoutKeys(), at: options(func(o *calls.Options) { o.KeyTTL = time.Hour }).At, want: "set Config.KeyHeader"},
+		{name: "PresetOfOneCall", cfg: withKeys(), at: options(func(o *calls.Options) { *o = calls.PayPal() }).At, want: `reads only "PayPal-Request-Id"`},
 		{name: "KeyInBody", cfg: withKeys(), at: options(func(o *calls.Options) { o.KeyInBody = true }).At, want: "use RequestWithKey"},
 		{name: "AskFirst", cfg: withKeys(), at: options(func(o *calls.Options) { o.AskFirst = true }).At, want: "AskFirst requires WasItDone"},
 		{name: "UntypedWasItDone", cfg: withKeys(), at: options(func(o *calls.Options) { o.WasItDone = askUntyped }).At, want: "set Call.WasItDone"},

@@ -132,17 +132,23 @@ func (c *Config) checkLogin() error {
 }
 
 func (c *Config) checkKeyHeader() error {
-	ofPreset := request.ExtrasOf(&c.Calls).KeyHeader
 	switch {
 	case c.KeyHeader == "":
 		return nil
 	case !isHeaderName(c.KeyHeader):
 		return fmt.Errorf(`KeyHeader is %q; it must be the name of a header, such as "Idempotency-Key"`, c.KeyHeader)
-	case ofPreset != "" && !strings.EqualFold(c.KeyHeader, ofPreset):
-		return fmt.Errorf("KeyHeader is %q, but the provider of the preset in Calls reads only %q", c.KeyHeader, ofPreset)
 	case c.Calls.KeyTTL <= 0:
 		return errors.New("KeyHeader is set, but Calls.KeyTTL is not positive: set that to the time for which the provider remembers a key, " +
 			"or remove KeyHeader if it has no idempotency keys")
+	}
+	return c.checkPreset(c.Calls)
+}
+
+// checkPreset refuses a KeyHeader that the provider of the preset o would ignore.
+func (c *Config) checkPreset(o calls.Options) error {
+	ofPreset := request.ExtrasOf(&o).KeyHeader
+	if c.KeyHeader != "" && ofPreset != "" && !strings.EqualFold(c.KeyHeader, ofPreset) {
+		return fmt.Errorf("KeyHeader is %q, but the provider of the preset reads only %q", c.KeyHeader, ofPreset)
 	}
 	return nil
 }
@@ -181,5 +187,5 @@ func (c *Config) checkRequestOptions(o calls.Options) error {
 		return fmt.Errorf("the provider has idempotency keys, but nothing sends them: set Config.KeyHeader, such as %q, "+
 			"or set KeyInBody and use RequestWithKey", cmp.Or(request.ExtrasOf(&o).KeyHeader, "Idempotency-Key"))
 	}
-	return nil
+	return c.checkPreset(o)
 }
