@@ -189,7 +189,7 @@ func (a *attempt[T, R]) declineIn(ctx context.Context, resp *response) (none R, 
 	switch {
 	case err != nil:
 		return none, fmt.Errorf("%w, which is no decline, because its body does not fit the result type: %w", resp.refusal, err)
-	case !declinerOf(&result).Declined():
+	case !isDeclined(&result):
 		return none, fmt.Errorf("%w, which is no decline, because the method Declined returns false for its body", resp.refusal)
 	}
 	return result, nil

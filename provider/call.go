@@ -29,11 +29,14 @@ const defaultStep = "call"
 //
 // Give R only the fields that you need. The ledger stores R as JSON, and not the response, which may hold a
 // secret. If a retry finds that stored result, Then gets it without a second call. Use struct{} if you need
-// no result, and []byte to keep a response unchanged.
+// no result, and []byte to keep a response unchanged. A field with the tag json:"-" is not stored, and is zero in Then.
 //
-// A response must fit R by the rules of [handler.JSON], and have a key for at least one field of a struct. If R
-// has a method Validate() error, that must accept the result too. The package documentation says what
-// happens to a response that does not fit.
+// A response must fit R by the rules of [handler.JSON], and have a key for at least one field of a struct. A
+// nested struct that is null or empty, as in {"data":null}, does not count unless its field is a pointer. The
+// package documentation says what happens to a response that does not fit.
+//
+// The other fields stay zero if their keys are missing. So if the provider can report an error with a 200, give R
+// a method Validate() error that requires a success, such as an id. A result that it refuses does not fit.
 type Call[T, R any] struct {
 	// If reports whether the call is still needed, for example because the invoice is unpaid. It is optional,
 	// and must have no effect. If it returns false, neither the call nor Then runs. It must then stay false.
@@ -79,6 +82,9 @@ type Call[T, R any] struct {
 
 	// Then records the result in the message's transaction. It is optional. If it fails, the next attempt
 	// gets the stored result. It has the rules of a [handler.Func].
+	//
+	// Book the amount of the result, if it has one. If an operator edits a dead letter after its call, Then gets
+	// the new value with the result of the old one.
 	Then func(ctx context.Context, tx pgx.Tx, value T, result R, msg *handler.Message) error
 
 	// Options, if set, changes a copy of [Config.Calls] for this call. It runs once, in At:

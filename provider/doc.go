@@ -45,9 +45,10 @@
 // result as the JSON of the result type. The dead letter's error shows that form.
 //
 // If a stored result no longer fits its type after a deploy, its message becomes a dead letter too. The call is
-// not repeated. Deploy a type that reads the result, and replay the message. You can add or remove a field at any
-// time. A result that lacks one field and has an unknown key, as after a rename, does not fit. That last rule
-// is off if [Call.Step] is set, because the ledger may then hold whole responses.
+// not repeated. Deploy a type that reads the result, and replay the message. You can add or remove a field.
+// But a result that lacks one field and has an unknown key, as after a rename, does not fit. A key that omitempty
+// has left out counts as missing too, so do not use that option in a result type. The rule for renames is off if
+// [Call.Step] is set, because the ledger may then hold whole responses.
 //
 // # Several requests for one message
 //

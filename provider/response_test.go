@@ -129,6 +129,46 @@ func TestCall_ResponseDoesNotFit(t *testing.T) {
 	}
 }
 
+// A provider wraps its results, and reports an error with a 200 whose wrapper is empty. That is no result, unless the
+// result type can show it with a pointer or another field.
+func TestCall_EmptyWrapper(t *testing.T) {
+	t.Parallel()
+
+	type (
+		wrapped   struct{ Data struct{ Charge payment } }
+		optional  struct{ Data *payment }
+		list      struct{ Data []payment }
+		withError struct {
+			Data  payment
+			Error string
+		}
+	)
+	const failed = `{"data":null,"error":"no funds"}`
+	tests := []struct {
+		name, body, want string
+		at               func(*provider.Provider) provider.Handler[bill]
+	}{
+		{name: "Null", body: failed, at: charge[wrapped]().At, want: callUnknown},
+		{name: "NestedNull", body: `{"data":{"charge":null},"errors":[{}]}`, at: charge[wrapped]().At, want: callUnknown},
+		{name: "EmptyObject", body: `{"data":{"charge":{}}}`, at: charge[wrapped]().At, want: callUnknown},
+		{name: "Filled", body: `{"errors":null,"data":{"charge":` + paidJSON + `}}`, at: charge[wrapped]().At, want: "{{" + paidEffect + "}}"},
+		{name: "Pointer", body: failed, at: charge[optional]().At, want: "{<nil>}"},
+		{name: "List", body: `{"data":null}`, at: charge[list]().At, want: "{[]}"},
+		{name: "OtherField", body: failed, at: charge[withError]().At, want: "{{ } no funds}"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, ok(tt.body))
+
+			b.process(t, tt.at(b.provider(t, withKeys())).Func())
+
+			require.Equal(t, tt.want, b.ending(t))
+			require.Len(t, b.requests(), 1)
+		})
+	}
+}
+
 // WasItDone resolves a response that does not fit, without waiting for the call's deadline. A No contradicts the
 // provider's 200, so it must not lead to a second request.
 func TestCall_AsksAboutAMisfit(t *testing.T) {

@@ -75,7 +75,7 @@ func (t *resultType[R]) decode(ctx context.Context, body []byte) (result R, err 
 		return result, errors.New(err.Error())
 	}
 	if t.isStruct && t.target.NamesNoField(bytes.TrimPrefix(body, byteOrderMark)) {
-		return result, fmt.Errorf("it has no key for any field of %s", reflect.TypeFor[R]())
+		return result, fmt.Errorf("it has no key for any field of %s; if a nested struct may be null or empty, make it a pointer", reflect.TypeFor[R]())
 	}
 	return result, nil
 }
@@ -83,7 +83,7 @@ func (t *resultType[R]) decode(ctx context.Context, body []byte) (result R, err 
 // validate calls the result's Validate method, if it has one. A decline is valid, although it often lacks
 // the fields of a success.
 func validate[R any](result *R) error {
-	if d := declinerOf(result); d != nil && d.Declined() {
+	if isDeclined(result) {
 		return nil
 	}
 	if err := typed.Validate(result); err != nil {
@@ -94,6 +94,11 @@ func validate[R any](result *R) error {
 
 // decliner is a result that can describe a decline.
 type decliner interface{ Declined() bool }
+
+func isDeclined[R any](result *R) bool {
+	d := declinerOf(result)
+	return d != nil && d.Declined()
+}
 
 // declinerOf returns nil if neither R nor *R has the method Declined.
 func declinerOf[R any](result *R) decliner {

@@ -80,16 +80,13 @@ func (t *storedType[R]) keep(result R) (k kept[R], err error) {
 	if err != nil || t.isRaw {
 		return kept[R]{result, k.stored}, err
 	}
-	isSame := json.Unmarshal(k.stored, &k.result) == nil
-	if isSame && !t.isPlain {
-		again, err := t.encode(&k.result)
-		isSame = err == nil && bytes.Equal(again, k.stored)
+	if !t.isPlain || json.Unmarshal(k.stored, &k.result) != nil {
+		k.result, err = typed.DecodeUnchanged[R](k.stored)
 	}
-	if !isSame {
-		return k, fmt.Errorf("%s does not decode its own JSON to the same value: each UnmarshalJSON or UnmarshalText in it needs a matching marshaler",
-			reflect.TypeFor[R]())
+	if err == nil && isDeclined(&result) != isDeclined(&k.result) {
+		err = fmt.Errorf(`the method Declined of %s depends on a field that is not stored: remove its tag json:"-"`, reflect.TypeFor[R]())
 	}
-	return k, nil
+	return k, err
 }
 
 func (t *storedType[R]) encode(result *R) ([]byte, error) {

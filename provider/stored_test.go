@@ -86,6 +86,7 @@ func TestCall_ResultIsTheSameInARetry(t *testing.T) {
 	requireSameInRetry(t, charge[large](), `{"cents":7,"at":"2027-01-02T00:00:00Z"}`, large{*big.NewInt(7), time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)})
 	requireSameInRetry(t, charge[[]byte](), "%PDF-1.7", []byte("%PDF-1.7"))
 	requireSameInRetry(t, sending(hidden{ID: "pay_1", Secret: "s3cret"}), "", hidden{ID: "pay_1"})
+	requireSameInRetry(t, sending(payment{"pay_1", "declined"}), "", payment{"pay_1", "declined"})
 	requireSameInRetry(t, sending("pay_1"), "", "pay_1")
 	requireSameInRetry(t, sending([]byte("sent")), "", []byte("sent"))
 }
@@ -100,6 +101,14 @@ func (u *unwrapped) UnmarshalJSON(text []byte) error {
 	return err
 }
 
+// flagged marks a decline in a field that the ledger does not store, so Then would take it for a payment.
+type flagged struct {
+	ID        string
+	IsRefused bool `json:"-"`
+}
+
+func (f flagged) Declined() bool { return f.IsRefused }
+
 // The provider has done the work, but a retry could not load the result. Then never gets a damaged value, and the
 // call is not made again.
 func TestCall_ResultCannotBeStored(t *testing.T) {
@@ -107,6 +116,7 @@ func TestCall_ResultCannotBeStored(t *testing.T) {
 
 	for name, at := range map[string]func(*provider.Provider) provider.Handler[bill]{
 		"OneWayUnmarshaler": charge[unwrapped]().At,
+		"UnstoredDecline":   sending(flagged{ID: "pay_1", IsRefused: true}).At,
 		"NilPointer":        sending[*checkedPayment](nil).At,
 		"NotANumber":        sending(math.NaN()).At,
 		"Invalid":           sending(checkedPayment{Status: "paid"}).At,
