@@ -28,7 +28,8 @@
 //
 //   - A 2xx that fits the result type is done. If that type is an empty struct, any 2xx fits, except HTML.
 //   - A 2xx with an HTML page usually comes from a proxy, so the outcome is unknown. A body is HTML if it begins
-//     with "<!doctype html" or "<html", in any case. Its Content-Type does not matter.
+//     with "<!doctype html" or "<html", in any case, after any comments or XML declaration. Its Content-Type
+//     does not matter.
 //   - Any other 2xx would not fit in a repeat either. So the ledger at once asks [Call.WasItDone], and unless that
 //     answers Yes, the call needs an operator. The same applies to a redirect, and to a body above 16 MiB.
 //   - A refusal, such as a 400 or a 404, makes a dead letter, unless it is one of [Call.Declines].

@@ -64,10 +64,25 @@ func readBody(resp *http.Response) ([]byte, error) {
 // isHTML reports whether the body is a web page. It ignores Content-Type, because some providers send
 // their JSON as text/html.
 func (r *response) isHTML() bool {
-	text := bytes.TrimLeft(bytes.TrimPrefix(r.body, byteOrderMark), " \t\r\n\f")
+	text := skipProlog(bytes.TrimPrefix(r.body, byteOrderMark))
 	return slices.ContainsFunc([]string{"<!doctype html", "<html"}, func(start string) bool {
 		return len(text) >= len(start) && bytes.EqualFold(text[:len(start)], []byte(start))
 	})
+}
+
+// skipProlog removes the spaces, comments and XML declaration that can precede the start of a page.
+func skipProlog(text []byte) []byte {
+	for {
+		text = bytes.TrimLeft(text, " \t\r\n\f")
+		switch {
+		case bytes.HasPrefix(text, []byte("<!--")):
+			_, text, _ = bytes.Cut(text, []byte("-->"))
+		case bytes.HasPrefix(text, []byte("<?xml")):
+			_, text, _ = bytes.Cut(text, []byte("?>"))
+		default:
+			return text
+		}
+	}
 }
 
 // pageError is the error for a success that is a web page.

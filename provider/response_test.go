@@ -37,6 +37,8 @@ func pages() map[string]reply {
 		"MarkAndSpace": ok("\uFEFF \r\n\t<HTML lang=en>"),
 		"CalledJSON":   {status: http.StatusAccepted, body: "<html>", header: http.Header{"Content-Type": {"application/json"}}},
 		"Compressed":   gzipped("<html>"),
+		"Comments":     ok("<!-- proxy -->\n<!-- <b> --><html>"),
+		"XHTML":        ok(`<?xml version="1.0"?> <!DOCTYPE html>`),
 	}
 }
 
@@ -47,6 +49,7 @@ func misfits() map[string]reply {
 		"Null":        ok("null"),
 		"OtherKeys":   ok(`{"message":"accepted"}`),
 		"WrongType":   ok(`{"id":1}`),
+		"XMLComment":  ok(`<!-- <html> --><ok/>`),
 		"Truncated":   ok(`{"id":"pay_1"`),
 		"XML":         {status: http.StatusOK, body: `<?xml version="1.0"?><ok/>`, header: http.Header{"Content-Type": {"text/html"}}},
 	}
