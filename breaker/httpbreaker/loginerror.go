@@ -90,5 +90,5 @@ func safeReason(err error) string {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}
-	return fmt.Sprintf("Config.Login has returned a %T, whose text may hold a secret: log it there", err)
+	return fmt.Sprintf("the login has returned a %T, whose text may hold a secret: check the response of the token endpoint, or log the error in your own Login", err)
 }
