@@ -252,6 +252,7 @@ linters:
             - "!**/internal/testkit/shop/*.go"
             - "!**/inbox/inboxtest/{flow,advance}.go" # they build the service of a test
             - "!${config-path}/jobs/*.go" # a queue returns a semel.Consumer
+            - "!**/internal/testkit/consoletest/schedules.go"
             - "!**/examples/**.go"
             - "!**/bench/**.go"
           deny:

@@ -206,6 +206,7 @@ func TestEventPage_PublishedAndDeleted(t *testing.T) {
 	b.Exec(t, `DELETE FROM outbox`)
 
 	ann.get(event).says(http.StatusOK, "The event was published", "ann retried the event")
+	ann.get("decisions").follow("event ").says(http.StatusOK, "The event was published")
 }
 
 // The payload of a letter is deleted before its discard, so no page may promise a reopening.

@@ -24,6 +24,9 @@ type deadList struct {
 	Filtered bool  // set unless the page shows all open letters
 	Total    int64 // the letters that match Filter, on all pages
 
+	// Job is set instead of a filter if the page lists the letters that this job has discarded or removed.
+	Job int64
+
 	// Search is the text to find in errors, or "". Total and the causes ignore it, so the page then omits them.
 	Search string
 
@@ -59,6 +62,9 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
+	if r.value("job") != "" {
+		return h.discardedPage(ctx, r, &v)
+	}
 	all := v.Filter
 	all.Before = 0 // Before only selects the page, and Total counts all pages
 	v.Filtered = all != dlq.Filter{State: dlq.Open} || v.Search != ""
@@ -80,6 +86,27 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	if err != nil {
 		return err
 	}
+	v.cutToPage()
+	return r.show("dead", v)
+}
+
+// discardedPage lists the letters that one job has discarded or removed.
+func (h *Handler) discardedPage(ctx context.Context, r *request, v *deadList) error {
+	job, err := h.loadJob(ctx, r, "job")
+	if err != nil {
+		return err
+	}
+	v.Job, r.Refresh = job.ID, 0
+	v.Letters, err = h.repair.Discarded(ctx, h.pool, job.ID, v.Filter.Before, pageSize+1)
+	if err != nil {
+		return err
+	}
+	v.cutToPage()
+	return r.show("dead", v)
+}
+
+// cutToPage drops the letter that exceeds a page, and sets the addresses of the other pages.
+func (v *deadList) cutToPage() {
 	if len(v.Letters) > pageSize {
 		v.Letters = v.Letters[:pageSize]
 		v.Older = v.link(v.Letters[pageSize-1].ID)
@@ -87,7 +114,6 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	if v.Filter.Before != 0 {
 		v.Newest = v.link("")
 	}
-	return r.show("dead", v)
 }
 
 // listLetters reads one letter more than a page holds, which shows whether another page follows. For the
@@ -129,6 +155,9 @@ func filterOf(r *request) (f dlq.Filter, err error) {
 // link returns the address of the page of this list whose letters have ids below before. With "", it returns
 // the address of the first page.
 func (v *deadList) link(before any) string {
+	if v.Job != 0 {
+		return link("dead", "job", v.Job, "before", before)
+	}
 	f := v.Filter
 	if f.Unowned {
 		f.Owner = unowned

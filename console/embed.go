@@ -27,6 +27,7 @@ func parsePages() *template.Template {
 		"callLink": callLink, "eventLink": eventLink,
 		"beforeResolve": actions.BeforeResolve, "beforeRetryEvent": actions.BeforeRetryEvents,
 		"beforeDiscardEvent": actions.BeforeDiscardEvents, "beforeRunGroup": actions.BeforeRunGroup, "beforeRetire": actions.BeforeRetire,
+		"beforeDrain": actions.BeforeDrain, "beforeRunNow": actions.BeforeRunNow,
 	}).ParseFS(templates, "templates/*.html"))
 }
 

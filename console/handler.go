@@ -78,6 +78,7 @@ type Handler struct {
 	readings   readings         // earlier states, which show whether the backlog of an account grows
 
 	interruptions interruptions
+	groupRuns     groupRuns
 
 	// countTimeout is how long a page waits for a new snapshot or checkup, before it shows the previous one
 	// or a placeholder.

@@ -14,13 +14,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/audit"
 )
 
-const (
-	// maxJobs is the number of jobs that one page lists.
-	maxJobs = 10
-
-	// orphanedAfter is how long a job may show no sign of its process before it counts as interrupted.
-	orphanedAfter = 15 * time.Second
-)
+// maxJobs is the number of jobs that one page lists.
+const maxJobs = 10
 
 // jobState is a bulk job with the figures that pages show.
 // A job replays, discards or assigns a fixed list of dead letters, or removes stored messages.
@@ -48,11 +43,10 @@ func (j jobState) InProgress() bool {
 	return j.State == dlqjobs.Running || j.State == dlqjobs.Done && j.Pending() > 0
 }
 
-// Orphaned reports whether the job is stored as running, but no process seems to work on it. DrivenAt is
-// when a process last did. It is zero in a new job, so the job's age is checked too.
+// Orphaned reports whether the job is stored as running, but no process seems to work on it. This console
+// knows that at once if its own work on the job has failed.
 func (j jobState) Orphaned() bool {
-	isSilent := j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
-	return j.State == dlqjobs.Running && (isSilent || j.Interruption != "")
+	return j.Interrupted || j.State == dlqjobs.Running && j.Interruption != ""
 }
 
 // Version changes with each stop of the job. The button "Continue" sends it back. If the job was stopped
@@ -93,6 +87,9 @@ type jobView struct {
 
 	// Backlog is the rest of the stored messages that the job covers. It is zero in the same cases.
 	Backlog dlqjobs.Backlog
+
+	// Drained has the warnings about the messages that a drain lets run.
+	Drained actions.DrainReport
 
 	// Decisions has the note, the stops and the continuations of the job, oldest first.
 	Decisions []audit.Decision
@@ -139,7 +136,7 @@ func (v jobView) Awaited() (names []string) {
 
 func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "dead", "Progress"
-	job, err := h.loadJob(ctx, r)
+	job, err := h.loadJob(ctx, r, "id")
 	if err != nil {
 		return err
 	}
@@ -156,15 +153,18 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	}
 	slices.Reverse(v.Decisions)
 	if job.State == dlqjobs.Stopped || v.Job.Orphaned() {
-		if v.Open, err = h.repair.Remaining(ctx, h.pool, job.ID); err != nil {
-			return err
-		}
-		if v.Backlog, err = h.repair.Backlog(ctx, h.pool, &job); err != nil {
+		if err := h.addRest(ctx, &v); err != nil {
 			return err
 		}
 		if job.Pending() > 0 && job.Left() < manyWaiting { // the count reads each remaining letter
 			r.Refresh = refreshQuickly
 		}
+	}
+	if v.Drained, err = h.actions.ReportDrain(ctx, h.pool, &job); err != nil {
+		return err
+	}
+	if job.Drain && job.State == dlqjobs.Done { // the report reads each letter, and the job no longer changes
+		r.Refresh = 0
 	}
 	if err := errors.Join(h.addPlaces(ctx, &v), h.addJobCause(ctx, &v)); err != nil {
 		return err
@@ -176,6 +176,17 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 		}
 	}
 	return r.show("job", v)
+}
+
+// addRest sets v.Open and v.Backlog.
+func (h *Handler) addRest(ctx context.Context, v *jobView) (err error) {
+	if !v.Job.CoversMessages() {
+		v.Open, err = h.repair.Remaining(ctx, h.pool, v.Job.ID)
+		return err
+	}
+	v.Backlog, err = h.repair.Backlog(ctx, h.pool, &v.Job.Job)
+	v.Open = v.Backlog.Letters
+	return err
 }
 
 func (h *Handler) addPlaces(ctx context.Context, v *jobView) error {
@@ -223,8 +234,9 @@ func (h *Handler) addJobCause(ctx context.Context, v *jobView) error {
 	return err
 }
 
-func (h *Handler) loadJob(ctx context.Context, r *request) (dlqjobs.Job, error) {
-	id, err := r.id("id")
+// loadJob loads the job whose id is in the request's parameter field.
+func (h *Handler) loadJob(ctx context.Context, r *request, field string) (dlqjobs.Job, error) {
+	id, err := r.id(field)
 	if err != nil {
 		return dlqjobs.Job{}, err
 	}

@@ -53,7 +53,7 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 	case errors.Is(err, dlqjobs.ErrEmpty):
 		gone := "replayed or discarded"
 		if cfg.Action == dlqjobs.Remove {
-			gone = "handled, dead-lettered or removed"
+			gone = "handled, dead-lettered or removed, or failed in another way,"
 		}
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: another action came first", Next: causeLink(selection.Filter.Group, selection.Retrying),
@@ -109,7 +109,7 @@ func jobConfig(r *request, n int64) (dlqjobs.Config, error) {
 // stopJob stops a job, and leads to its page. A job that has already ended is no error, because that page
 // says how it ended.
 func (h *Handler) stopJob(ctx context.Context, r *request) error {
-	job, err := h.loadJob(ctx, r)
+	job, err := h.loadJob(ctx, r, "id")
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (h *Handler) stopJob(ctx context.Context, r *request) error {
 // continueJob resumes a stopped job, or takes over one whose process seems to have died. If that process
 // still runs, both drive the job, which is harmless.
 func (h *Handler) continueJob(ctx context.Context, r *request) error {
-	job, err := h.loadJob(ctx, r)
+	job, err := h.loadJob(ctx, r, "id")
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (h *Handler) driveToEnd(ctx context.Context, id int64) {
 			return
 		}
 		logger.WarnContext(ctx, "console job is waiting for the database")
-		if !pace.Sleep(jitter.Draw(200*time.Millisecond, orphanedAfter/3, failures), ctx.Done()) {
+		if !pace.Sleep(jitter.Draw(200*time.Millisecond, dlqjobs.InterruptedAfter/3, failures), ctx.Done()) {
 			return
 		}
 	}

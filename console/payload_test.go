@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"bytes"
+	"fmt"
 	"html"
 	"net/http"
 	"net/url"
@@ -179,4 +180,24 @@ func TestPayload_ConfirmationCoversOnlyItsWarnings(t *testing.T) {
 
 	b.visit(t, "ann").payload().press(label, "payload", "{7", "confirm", "1").says(http.StatusBadRequest, "is already done", "not valid JSON").
 		press(label, "payload", "{7", "confirm", "1").says(http.StatusOK, "ann replayed it")
+}
+
+// Config.Key could not decode a payload, so its dead letter has no key, and later messages have passed it. The
+// forms for a replay and an edit warn of that, but only if the consumer keeps an order.
+func TestLetter_WithoutAKey(t *testing.T) {
+	t.Parallel()
+
+	const warning = "its order was not kept"
+	b := setup(t)
+	msg := consoletest.Order(1)
+	msg.Key = nil
+	keyless, keyed := fmt.Sprint("message?letter=", b.Kill(t, msg)), fmt.Sprint("message?letter=", b.Kill(t, consoletest.Order(2)))
+	ann := b.visit(t, "ann")
+
+	b.Exec(t, `UPDATE consumers SET settings = '{"ordering": "best_effort"}'`)
+	ann.get(keyless).omits(warning)
+
+	b.Exec(t, `UPDATE consumers SET settings = '{"ordering": "strict"}'`)
+	ann.get(keyless).says(http.StatusOK, warning).press("Show payload").says(http.StatusOK, warning)
+	ann.get(keyed).omits(warning)
 }

@@ -29,8 +29,13 @@ func (h *Handler) removePage(ctx context.Context, r *request) error {
 	if err != nil || group == "" {
 		return invalid("The address does not name a cause.")
 	}
+	search, err := r.search()
+	if err != nil {
+		return err
+	}
 	v := removeView{frame: r.frame}
-	if v.Removal, err = h.repair.SelectRetrying(ctx, h.pool, consumer, group); err != nil {
+	filter := dlqjobs.RetryFilter{Group: group, Search: search, Consumer: consumer, Limit: dlqjobs.MaxInToken}
+	if v.Removal, err = h.repair.SelectRetrying(ctx, h.pool, filter); err != nil {
 		return err
 	}
 	if v.Review, err = h.actions.ReviewRemoval(ctx, h.pool, &v.Removal); err != nil {

@@ -13,7 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // markup is a name that must stay text in pages and addresses.
@@ -138,5 +141,22 @@ func TestTimers_SetAgainAfterRemoval(t *testing.T) {
 				return inbox.NewTimers(b.Schema, "shipping").Set(t.Context(), tx, tt.timer)
 			}), tt.want)
 		})
+	}
+}
+
+// An operator runs the timers of two schedules now. Each preview warns of an extra run, and each result shows
+// the outcome of that run, and nothing of the other schedule.
+func TestTimers_ExtraRunOfASchedule(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	s := consoletest.NewSchedules(t)
+	_, address := serve(t, s.Pool, console.Config{Schema: s.Schema, Authorize: consoletest.Authorize})
+	ann := visit(t, address+"/ann/")
+
+	for _, tt := range []struct{ consumer, outcome, other string }{{"fees", "Z: dead", "payouts"}, {"payouts", "Z: processed", "fees"}} {
+		ann.get("timers?consumer="+tt.consumer).follow("semel.schedule").
+			says(http.StatusOK, "such as a flat fee", "does not skip its next run").omits("will never handle").
+			press("Start an extra run").await(tt.outcome).says(http.StatusOK, "Outcome of the extra run "+tt.consumer+"@").omits(tt.other)
 	}
 }

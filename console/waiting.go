@@ -44,9 +44,10 @@ type waitingView struct {
 	Consumers []string
 
 	// Ran is the result of the "Run now" that led to this page, or nil. Running is set instead if that action
-	// had not ended.
-	Ran     *retrying.Result
-	Running bool
+	// has not ended, and RunError if it has failed after its request had ended.
+	Ran      *retrying.Result
+	Running  bool
+	RunError string
 
 	// Outcome says what has become of the messages that Ran counts. ranGroup is the id of their cause.
 	Outcome  retrying.Outcome
@@ -138,6 +139,7 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 		return err
 	}
 	v.Consumers = choices(consumers, v.Filter.Consumer)
+	h.followRun(v, r.value("running"))
 	if v.Ran != nil && v.Ran.Ready > 0 {
 		if v.Outcome, err = h.waiting.Outcome(ctx, h.pool, v.ranGroup, *v.Ran); err != nil {
 			return err
@@ -156,16 +158,29 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	case r.Refresh == 0:
 	case v.Survey.Partial || v.Total >= manyWaiting || v.Outcome.Total() >= manyWaiting:
 		r.Refresh = refreshRarely
-	case v.Outcome.NotRun > 0:
+	case v.Outcome.NotRun > 0 || v.Running:
 		r.Refresh = 2 * refreshQuickly
 	}
 	return r.show("waiting", v)
 }
 
-// waitingViewOf reads the page's parameters. [Handler.runNow] passes its result in "running", or else in
-// "ran", "busy", "of", "first" and "last".
+// followRun adds the state of a "Run now" that has outlasted its request. An empty id means that there is none.
+func (h *Handler) followRun(v *waitingView, id string) {
+	if id == "" {
+		return
+	}
+	result, err := h.groupRuns.resultOf(id)
+	if err != nil {
+		v.RunError = describe(err)
+		return
+	}
+	v.Ran, v.Running = result, result == nil
+}
+
+// waitingViewOf reads the page's parameters. [Handler.runNow] passes its result in "ran", "busy", "of",
+// "first" and "last". If it has no result yet, it passes "running" instead: see [Handler.followRun].
 func waitingViewOf(r *request) (*waitingView, error) {
-	v := &waitingView{frame: r.frame, Running: r.value("running") != ""}
+	v := &waitingView{frame: r.frame}
 	var ran retrying.Result
 	var errs [8]error
 	v.Filter.Consumer, errs[0] = r.text("consumer")
@@ -216,30 +231,28 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 		return err
 	}
 	selection.Group, selection.Search = strings.Clone(selection.Group), strings.Clone(selection.Search) // the work outlasts the request
-	var result retrying.Result
-	by, ended := r.Access.Name, make(chan error, 1)
+	by, run := r.Access.Name, h.groupRuns.add()
 	started := h.background.start(func(ctx context.Context) {
-		var err error
-		result, err = h.waiting.RunNow(ctx, h.pool, selection, by, nil)
+		defer close(run.ended)
+		run.result, run.err = h.waiting.RunNow(ctx, h.pool, selection, by, nil)
 		h.snapshots.expire()
-		if err != nil {
-			h.cfg.Logger.WarnContext(ctx, "console could not retry a group of delayed messages", slog.String("error", describe(err)))
+		if run.err != nil {
+			h.cfg.Logger.WarnContext(ctx, "console could not retry a group of delayed messages", slog.String("error", describe(run.err)))
 		}
-		ended <- err
 	})
 	if !started {
 		return errClosed
 	}
 	consumer := r.value("consumer")
 	select {
-	case err := <-ended:
-		if err != nil {
-			return err
+	case <-run.ended:
+		if run.err != nil {
+			return run.err
 		}
-		return r.done(link("waiting", "consumer", consumer, "ran", result.Ready, "busy", result.Busy,
-			"of", selection.Group, "first", result.FirstDecision, "last", result.LastDecision))
+		return r.done(link("waiting", "consumer", consumer, "ran", run.result.Ready, "busy", run.result.Busy,
+			"of", selection.Group, "first", run.result.FirstDecision, "last", run.result.LastDecision))
 	case <-time.After(10 * h.countTimeout): // 3 seconds; the work goes on, and the page says so
-		return r.done(link("waiting", "consumer", consumer, "running", 1))
+		return r.done(link("waiting", "consumer", consumer, "of", selection.Group, "running", run.id))
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

@@ -102,10 +102,35 @@ func TestWaiting_RunNowOutlastsItsRequest(t *testing.T) {
 	_, err = tx.Exec(t.Context(), `LOCK decisions IN SHARE MODE`)
 	require.NoError(t, err)
 
-	p.press("Run 3 now").says(http.StatusOK, "has started to make the messages ready")
+	p = p.press("Run 3 now").says(http.StatusOK, "has started to make the messages ready")
 
 	require.NoError(t, tx.Rollback(t.Context()))
 	b.Await(t, 3, `SELECT count(*) FROM inbox_messages WHERE ready_at <= now()`)
+	p.await("3 messages were made ready").says(http.StatusOK, "3 not yet run")
+	p.get("waiting?running=forgotten").says(http.StatusOK, "has no result", "another replica")
+}
+
+// All messages of a consumer have failed for minutes. After the repair they succeed, in the same minute as the
+// last failures. A message that succeeds after a few quick attempts shows no repair.
+func TestWaiting_FailuresEndWithTheRepair(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		INSERT INTO consumers (id, name) VALUES (consumer_id('billing'), 'billing');
+		INSERT INTO activity_figures (consumer_id, minute, failed, handled)
+		SELECT consumer_id('billing'), date_trunc('minute', now()) - n * interval '1 min', 50, 2 FROM generate_series(0, 6) AS n;
+		INSERT INTO activity_messages (consumer_id, message_id, outcome, error, at) VALUES
+			(consumer_id('billing'), message_id('old'), 'failed', 'no tariff', now() - interval '5 min'),
+			(consumer_id('billing'), message_id('new'), 'failed', 'no tariff', now() - interval '1 s');
+		INSERT INTO processed_messages (consumer_id, message_id, outcome) VALUES (consumer_id('billing'), message_id('new'), 1)`)
+	ann := b.visit(t, "ann")
+	ann.get("waiting").says(http.StatusOK, "Messages are failing")
+
+	b.Exec(t, `INSERT INTO processed_messages (consumer_id, message_id, outcome) VALUES (consumer_id('billing'), message_id('old'), 1)`)
+
+	ann.get("waiting").says(http.StatusOK, "No message is waiting for a retry")
+	ann.get("").omits("keep failing")
 }
 
 func TestWaiting_SearchGivesUp(t *testing.T) {

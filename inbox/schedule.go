@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/calendar"
 	"github.com/semel-go/semel/internal/brokers/producers"
@@ -139,6 +140,15 @@ func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *
 		return err
 	}
 	from, due := state.lastEnd(), state.nextDue()
+	if now.Before(due) {
+		// An operator has asked for an extra run. Its period ends at the time of the clock's claim, so that the
+		// history of this clock can derive the run's id, and show its outcome.
+		claim := []any{dedup.ConsumerID(s.timers.consumer), dedup.MessageID(msg.ID)}
+		if err := pgscan.Into(ctx, tx, []any{pgscan.FiniteTime(&now)}, s.timers.tables.sql("claimed_at"), claim...); err != nil {
+			return err
+		}
+		now = now.UTC()
+	}
 	s.watchAnswers(ctx, from)
 	to, next, err := s.calendar.PeriodEnd(from, due, now)
 	if err != nil {

@@ -312,3 +312,41 @@ func TestUp_CopiesGrantsForDestination(t *testing.T) {
 
 	b.refused(t, reader, `UPDATE semel.outbox_destination SET destination = 'kafka'`)
 }
+
+// A drain has stopped under version 37, which lists its messages under the negated id of the job. The migration
+// moves that list, and the application's role can use it. The way back restores it.
+func TestUp_MovesTheMessagesOfJobs(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 37)
+	require.NoError(t, err)
+	usage := "GRANT USAGE ON SCHEMA " + pgx.Identifier{b.name}.Sanitize()
+	app, _ := b.asRole(t, usage, `GRANT SELECT, INSERT, UPDATE, DELETE ON semel.dead_letter_jobs, semel.dead_letter_job_items`)
+	reader, _ := b.asRole(t, usage, `GRANT SELECT ON semel.dead_letter_job_items`)
+	b.exec(t, `INSERT INTO semel.dead_letter_jobs (action, filter, filter_hash, selection_hash, decided_by, owner, rate, max_failures, try, try_wait, trying)
+		VALUES ('discard', '{}', '', '', '', '', -1, 10, 0, '1 min', false);
+		INSERT INTO semel.dead_letter_job_items (job_id, letter_id) VALUES (1, 5), (-1, 70), (-1, 71)`)
+	const items = `SELECT string_agg(job_id || ':' || letter_id, ' ' ORDER BY letter_id) FROM semel.dead_letter_job_items`
+	asApp := func(sql string) error {
+		_, err := app.Exec(t.Context(), schema.Qualify(sql, b.name))
+		return err
+	}
+
+	b.up(t)
+
+	require.Equal(t, "1:5", query[string](t, b, items))
+	require.Equal(t, "1:70 1:71", query[string](t, b, `SELECT string_agg(job_id || ':' || seq, ' ' ORDER BY seq) FROM semel.dead_letter_job_messages`))
+	require.NoError(t, asApp(`INSERT INTO semel.dead_letter_job_messages VALUES (1, 72); DELETE FROM semel.dead_letter_job_messages WHERE seq = 70`))
+	b.refused(t, reader, `DELETE FROM semel.dead_letter_job_messages`)
+
+	// An older program may stop the job. It may neither end it, nor start one with a list in the old place.
+	require.NoError(t, asApp(`UPDATE semel.dead_letter_jobs SET state = 'stopped'`))
+	require.ErrorContains(t, asApp(`UPDATE semel.dead_letter_jobs SET state = 'done'`), "too old")
+	require.ErrorContains(t, asApp(`INSERT INTO semel.dead_letter_job_items (job_id, letter_id) VALUES (-2, 80)`), "too old")
+
+	_, err = schema.Down(t.Context(), b.pool, b.name, 37)
+	require.NoError(t, err)
+	require.Equal(t, "1:5 -1:71 -1:72", query[string](t, b, items))
+}

@@ -34,7 +34,7 @@ func ExampleGrants() {
 		log.Fatal(err)
 	}
 	// Output:
-	// -- Privileges of the operator, at schema version 37.
+	// -- Privileges of the operator, at schema version 38.
 	// GRANT USAGE ON SCHEMA "semel" TO "oncall";
 	// GRANT SELECT ON "semel".schema_migrations TO "oncall";
 	// GRANT SELECT ON "semel".consumers TO "oncall";
@@ -79,6 +79,7 @@ func ExampleGrants() {
 	// GRANT SELECT ON "semel".dead_letter_edits TO "oncall";
 	// GRANT SELECT ON "semel".dead_letter_jobs TO "oncall";
 	// GRANT SELECT ON "semel".dead_letter_job_items TO "oncall";
+	// GRANT SELECT ON "semel".dead_letter_job_messages TO "oncall";
 	// GRANT SELECT ON "semel".dead_letter_job_results TO "oncall";
 	// GRANT SELECT ON "semel".decisions TO "oncall";
 	// GRANT EXECUTE ON FUNCTION "semel".error_pattern(text) TO "oncall";

@@ -145,6 +145,7 @@ var grantsOf = map[Role][]grant{
 		{privileges: "INSERT", object: "dead_letter_edits", unchecked: true},
 		{privileges: "INSERT, UPDATE, DELETE", object: "dead_letter_jobs", unchecked: true},
 		{privileges: "INSERT, UPDATE, DELETE", object: "dead_letter_job_items", unchecked: true},
+		{privileges: "INSERT, DELETE", object: "dead_letter_job_messages", unchecked: true},
 		{privileges: "SELECT, INSERT, UPDATE", object: "partition_offsets", unchecked: true}, // without these two, losses go unnoticed
 		{privileges: "SELECT, INSERT, UPDATE", object: "losses", unchecked: true},
 	}, slices.Concat(letterReader, sequenceReader)...),
@@ -224,6 +225,7 @@ var letterReader = []grant{
 	{privileges: "SELECT", object: "dead_letter_edits", unchecked: true},
 	{privileges: "SELECT", object: "dead_letter_jobs", unchecked: true},
 	{privileges: "SELECT", object: "dead_letter_job_items", unchecked: true},
+	{privileges: "SELECT", object: "dead_letter_job_messages", unchecked: true},
 	{privileges: "SELECT", object: "dead_letter_job_results", unchecked: true},
 	{privileges: "SELECT", object: "decisions", unchecked: true},
 	execute("error_pattern(text)"),

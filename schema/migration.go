@@ -12,7 +12,7 @@ import (
 )
 
 // Version is the newest migration this binary knows, and the one it needs.
-const Version = 37
+const Version = 38
 
 //go:embed migrations/*.sql
 var files embed.FS

@@ -1,4 +1,4 @@
--- Semel's schema at version 37, for reading: its tables, views and functions, each in order of name.
+-- Semel's schema at version 38, for reading: its tables, views and functions, each in order of name.
 --
 -- Do not run this file. Only the migrations create a working schema: see docs/operating/migrations.md.
 -- It omits the rows that they insert, the privileges, and the compression, which depends on the server.
@@ -336,6 +336,16 @@ CREATE TABLE semel.dead_letter_job_items (
     CONSTRAINT dead_letter_job_items_pkey PRIMARY KEY (job_id, letter_id)
 );
 CREATE INDEX dead_letter_job_items_job_id_idx ON semel.dead_letter_job_items (job_id) WHERE waiting_as IS NOT NULL;
+CREATE TRIGGER dead_letter_job_items_guard BEFORE INSERT ON semel.dead_letter_job_items FOR EACH ROW WHEN (new.job_id < 0) EXECUTE FUNCTION semel.dead_letter_job_guard();
+
+
+-- The stored messages that each unfinished drain or removal covers.
+CREATE TABLE semel.dead_letter_job_messages (
+    job_id bigint NOT NULL,
+    -- As in inbox_messages. The row stays after its message has left the inbox.
+    seq bigint NOT NULL,
+    CONSTRAINT dead_letter_job_messages_pkey PRIMARY KEY (job_id, seq)
+);
 
 
 -- One decision on a fixed list of dead letters, with its progress.
@@ -377,6 +387,7 @@ CREATE TABLE semel.dead_letter_jobs (
     CONSTRAINT dead_letter_jobs_state_check CHECK (state = ANY (ARRAY['running'::text, 'stopped'::text, 'done'::text]))
 );
 CREATE UNIQUE INDEX dead_letter_jobs_filter_hash_idx ON semel.dead_letter_jobs (filter_hash) WHERE state = 'running'::text;
+CREATE TRIGGER dead_letter_jobs_guard BEFORE UPDATE OF state ON semel.dead_letter_jobs FOR EACH ROW WHEN (new.state = 'done'::text) EXECUTE FUNCTION semel.dead_letter_job_guard();
 
 
 -- The number of entries of each kind: a combination of consumer, reason, type, state and owner.
@@ -1192,6 +1203,22 @@ END
 $$;
 
 
+CREATE FUNCTION semel.dead_letter_job_guard()
+    RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path=pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF TG_OP = 'UPDATE' THEN
+        IF NOT EXISTS (SELECT FROM semel.dead_letter_job_messages WHERE job_id = NEW.id) THEN
+            RETURN NEW;
+        END IF;
+    END IF;
+    RAISE 'this program is too old to drain or remove a group of messages: use the semel command or the console of schema version 38 or later';
+END
+$$;
+
+
 CREATE FUNCTION semel.dead_letters_changed()
     RETURNS trigger
     LANGUAGE plpgsql SECURITY DEFINER
@@ -1261,6 +1288,7 @@ BEGIN
         DELETE FROM semel.dead_letter_edits;
         DELETE FROM semel.dead_letter_jobs;
         DELETE FROM semel.dead_letter_job_items;
+        DELETE FROM semel.dead_letter_job_messages;
     END IF;
     RETURN NULL;
 END

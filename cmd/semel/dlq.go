@@ -51,6 +51,7 @@ func dlqList(c *invocation) runFunc {
 	groupFlag(c, &f)
 	searchFlags(c, &f)
 	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
+	job := c.flags.Int64("job", 0, "instead of a filter, the dead letters that the job with this `number` has discarded or removed")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
 	wide := c.flags.Bool("wide", false, "print all columns, in lines that may be wider than the terminal")
@@ -75,8 +76,14 @@ func dlqList(c *invocation) runFunc {
 			return err
 		}
 		f.Reason = dlq.Reason(*reason)
+		if *job != 0 && f != (dlq.Filter{State: dlq.Open, Limit: f.Limit, Before: f.Before}) {
+			return c.usage("-job excludes the other filters")
+		}
 
 		return withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) error {
+			if *job != 0 {
+				return listDiscarded(ctx, c, conn, *job, f, letterColumns{wide: *wide, key: true}, *asJSON)
+			}
 			letters, err := store.List(ctx, conn, f)
 			if err != nil {
 				return err

@@ -97,6 +97,11 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 		if err := previewBulk(ctx, c.stdout, conn, letters, b, sel); err != nil {
 			return err
 		}
+		if b.Drain {
+			if err := warnOfDrain(ctx, c, conn, letters, b); err != nil {
+				return err
+			}
+		}
 		review, err := actions.NewStore(c.schema).ReviewSelection(ctx, conn, sel)
 		if err != nil {
 			return err
@@ -111,6 +116,15 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 		}
 		return runJob(ctx, c, conn, sel, b.Config, b.asJSON)
 	})
+}
+
+// warnOfDrain prints the warnings for -drain, which depend on the reason of the group's dead letters.
+func warnOfDrain(ctx context.Context, c *invocation, conn *pgx.Conn, letters dlqstore.Store, b *bulk) error {
+	sample, err := letters.List(ctx, conn, dlq.Filter{Group: b.filter.Group, Limit: 1})
+	if len(sample) > 0 {
+		printCaution(c, b.confirmation, actions.BeforeDrain(sample[0].Reason))
+	}
+	return err
 }
 
 // runJob starts a job on a selection, drives it to its end and reports it.

@@ -51,6 +51,11 @@ func TestDLQ_EditWarns(t *testing.T) {
 	s.send(t, handler.Dead, "a", "a1")
 	tests := []struct{ original, edited, warning string }{
 		{original: `{"id": 1}`, edited: `{"id": 2}`},
+		{original: `{"id": 1}`, edited: `{"id": null}`, warning: "The new payload has 1 null where the original had none: see byte 8."},
+		{original: `{"id": 1}`, edited: `{"a": {"id": null}, "b": null}`, warning: "The new payload has 2 nulls where the original had none: see byte 14."},
+		{original: `[{"a": null}, {"a": 1}]`, edited: `[{"a": null}, {"a": null}]`, warning: "The new payload has 1 null"},
+		{original: `[{"a": 1}, {"a": null}]`, edited: `[{"a": null, "b": "null"}]`},
+		{original: `{"id": 1,, "note": null}`, edited: `{"id": 1, "note": null}`},
 		{original: `{"id": 1}`, edited: "", warning: "The new payload is empty."},
 		{original: `plain`, edited: "\n", warning: "The new payload is empty."},
 		{original: `[1]`, edited: `{"id"}`, warning: notJSON},

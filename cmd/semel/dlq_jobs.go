@@ -24,9 +24,6 @@ import (
 // A job replays, discards or assigns a fixed list of dead letters. Its progress is stored, and it advances
 // only while a process, its driver, works on it. Another process can continue the job.
 
-// abandonedAfter is the time without a driver after which a running job is shown as having no process.
-const abandonedAfter = time.Minute
-
 func dlqJobs(c *invocation) runFunc {
 	c.needsDatabase()
 	limit := c.flags.Int("limit", 20, "maximum number of rows")
@@ -102,6 +99,9 @@ func dlqResume(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
+			if job.Drain {
+				caution.Warnings = append(caution.Warnings, actions.BeforeDrain("").Warnings...)
+			}
 			printCaution(c, confirmed, caution)
 			if !confirmed.yes {
 				return errNotConfirmed
@@ -116,6 +116,27 @@ func dlqResume(c *invocation) runFunc {
 			return driveJob(ctx, c, conn, job, by, confirmed.asJSON)
 		})
 	}
+}
+
+// listDiscarded is semel dlq list -job. It takes only the paging from page.
+func listDiscarded(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, page dlq.Filter, columns letterColumns, asJSON bool) error {
+	jobs := dlqjobs.New(c.schema)
+	if _, err := jobs.Job(ctx, conn, id); err != nil {
+		return err
+	}
+	letters, err := jobs.Discarded(ctx, conn, id, page.Before, page.Limit)
+	if err != nil {
+		return err
+	}
+	if asJSON {
+		return output.JSON(c.stdout, output.Objects(letters, func(l dlq.Letter) output.Object { return letterObject(&l) }))
+	}
+	fillRecordedIDs(ctx, conn, c.schema, letters...)
+	err = printLetterList(c.stdout, letters, int64(len(letters)), page.Before, columns)
+	if len(letters) == page.Limit {
+		fmt.Fprintf(c.stdout, "\nthere may be more; continue with -before %d\n", letters[len(letters)-1].ID)
+	}
+	return err
 }
 
 // jobAndOperator validates the one argument, a job's number, and the value of -by.
@@ -153,23 +174,17 @@ func jobState(j *dlqjobs.Job) string {
 	switch {
 	case j.State == dlqjobs.Stopped:
 		return "stopped: " + string(j.Cause)
-	case isAbandoned(j):
+	case j.Interrupted:
 		return "interrupted"
 	}
 	return string(j.State)
-}
-
-// isAbandoned reports whether a running job has lost the process that drove it. A
-// new job has no driver yet, so it is not abandoned until abandonedAfter has passed since its creation.
-func isAbandoned(j *dlqjobs.Job) bool {
-	return j.State == dlqjobs.Running && time.Since(j.DrivenAt) > abandonedAfter && time.Since(j.CreatedAt) > abandonedAfter
 }
 
 // filterText returns the selection of a job in the form of command-line flags.
 func filterText(j *dlqjobs.Job) string {
 	var flags []string
 	f := &j.Filter
-	for _, flag := range [][2]string{{"group", cmp.Or(f.Group, j.Retrying)}, {"consumer", f.Consumer}, {"reason", string(f.Reason)}, {"type", f.Type}, {"owner", f.Owner}} {
+	for _, flag := range [][2]string{{"group", cmp.Or(f.Group, j.Retrying)}, {"consumer", f.Consumer}, {"reason", string(f.Reason)}, {"type", f.Type}, {"owner", f.Owner}, {"search", j.Search}} {
 		if flag[1] != "" {
 			flags = append(flags, "-"+flag[0]+" "+flag[1])
 		}

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 )
 
@@ -19,7 +19,8 @@ import (
 
 const aboutDrain = `With strict ordering, the messages that wait behind the selected ones may fail in the same way. With -drain, the command
 waits while the consumer handles them, and drops each one that fails with this cause. It touches no message that is stored later.
-It stops, and says what is left, if another cause blocks the keys, if the consumer is not running, or after 2 minutes without progress.
+Those messages do run, and make their calls. The report counts the calls of the messages that were dropped.
+It stops, and says what is left, if other messages block the keys, if the consumer is not running, or after 2 minutes without progress.
 `
 
 func drainFlag(c *invocation, drain *bool) {
@@ -65,29 +66,30 @@ func dropped(action dlqjobs.Action) string {
 // or has left out a selected letter or message.
 func reportStored(ctx context.Context, c *invocation, conn *pgx.Conn, j *dlqjobs.Job, asJSON bool) error {
 	jobs := dlqjobs.New(c.schema)
-	letters, err := jobs.Remaining(ctx, conn, j.ID)
-	if err != nil {
-		return err
-	}
 	left, err := jobs.Backlog(ctx, conn, j)
 	if err != nil {
 		return err
 	}
-	left.Messages += letters
+	report, err := actions.NewStore(c.schema).ReportDrain(ctx, conn, j)
+	if err != nil {
+		return err
+	}
 	if asJSON {
 		o, err := storedReportObject(ctx, conn, jobs, j, &left)
 		if err != nil {
 			return err
 		}
+		o["calls"] = report.Calls
 		if err := output.JSON(c.stdout, o); err != nil {
 			return err
 		}
 	} else {
 		printStoredReport(c.stdout, j, &left)
+		printCaution(c, &confirmation{yes: true}, report.Caution)
 	}
 	switch {
 	case j.State == dlqjobs.Stopped:
-		return fmt.Errorf("job %d: %w\nto continue: semel dlq resume %[1]d -yes", j.ID, whyUndrained(j))
+		return whyUndrained(j, &left)
 	case j.Refused > 0:
 		return fmt.Errorf("%d of %d dead letters were not changed: another decision came first", j.Refused, j.Selected)
 	case !j.Drain && j.Started < j.Selected:
@@ -100,10 +102,10 @@ func printStoredReport(w io.Writer, j *dlqjobs.Job, left *dlqjobs.Backlog) {
 	if j.Drain {
 		fmt.Fprintf(w, "\n%d %s in all, of %d selected and %d behind them\n", j.Started, dropped(j.Action), j.Selected, j.Behind)
 	} else {
-		fmt.Fprintf(w, "\n%d of %d removed: see semel dlq list -state discarded\n", j.Started, j.Selected)
+		fmt.Fprintf(w, "\n%d of %d removed\n", j.Started, j.Selected)
 	}
 	if j.State != dlqjobs.Done {
-		fmt.Fprintf(w, "left: %s\n", display.Count(left.Messages, "message"))
+		fmt.Fprintf(w, "left: %s\n", display.Count(left.Total(), "message"))
 	} else if j.Drain {
 		fmt.Fprintln(w, "all of them have left the inbox; messages that were stored later were not touched")
 	}
@@ -117,6 +119,9 @@ func printStoredReport(w io.Writer, j *dlqjobs.Job, left *dlqjobs.Backlog) {
 	if more := left.BlockedKeys - int64(len(left.Blockers)); more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}
+	if j.Started > 0 {
+		fmt.Fprintf(w, "to list the %s messages: semel dlq list -job %d\n", dropped(j.Action), j.ID)
+	}
 }
 
 func storedReportObject(ctx context.Context, conn *pgx.Conn, jobs dlqjobs.Store, j *dlqjobs.Job, left *dlqjobs.Backlog) (output.Object, error) {
@@ -124,7 +129,7 @@ func storedReportObject(ctx context.Context, conn *pgx.Conn, jobs dlqjobs.Store,
 	o := output.Object{
 		"job": j.ID, "chosen": j.Selected, "behind": j.Behind, "changed": j.Started, "begun": started,
 		"refused": output.Objects(refused, func(id int64) output.Object { return output.Object{"id": id, "why": refusedMeanwhile} }),
-		"stopped": j.State == dlqjobs.Stopped, "left": left.Messages, "blocked_keys": left.BlockedKeys,
+		"stopped": j.State == dlqjobs.Stopped, "left": left.Total(), "blocked_keys": left.BlockedKeys,
 		"blockers": output.Objects(left.Blockers, func(b dlqjobs.Blocker) output.Object {
 			o := output.Object{"seq": b.Seq, "error": b.Error}
 			o.Put("key", []byte(b.Key))
@@ -135,19 +140,15 @@ func storedReportObject(ctx context.Context, conn *pgx.Conn, jobs dlqjobs.Store,
 		}),
 	}
 	o.PutText("cause", string(j.Cause))
+	o.PutText("retry_group", left.RetryGroup)
 	return o, err
 }
 
-// whyUndrained returns the reason why a job that covers stored messages has stopped.
-func whyUndrained(j *dlqjobs.Job) error {
-	switch j.Cause {
-	case dlqjobs.Blocked:
-		return errors.New(`the remaining keys are blocked by another cause, or by a later message: see "semel dlq groups" and "semel inbox groups"`)
-	case dlqjobs.NoConsumer:
-		return errors.New("the consumer is paused or not running: start or resume it")
-	case dlqjobs.Stalled:
-		return fmt.Errorf(`none of the remaining messages has left the inbox for %s: see "semel status"`, j.TryWait)
-	default:
-		return fmt.Errorf("%s stopped it", cmp.Or(j.StoppedBy, "an operator"))
+// whyUndrained returns the reason why a job that covers stored messages has stopped, with the next commands.
+func whyUndrained(j *dlqjobs.Job, left *dlqjobs.Backlog) error {
+	why := cmp.Or(left.Obstacle, cmp.Or(j.StoppedBy, "an operator")+" stopped it")
+	if left.RetryGroup != "" {
+		why += "\nto remove the messages that wait for a retry: semel inbox remove -group " + left.RetryGroup + " -drain"
 	}
+	return fmt.Errorf("job %d: %s\nto continue: semel dlq resume %[1]d -yes", j.ID, why)
 }

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -90,7 +92,7 @@ func TestDrain_ReportsAnotherCause(t *testing.T) {
 		require.Contains(t, r.stderr, "blocked by another cause")
 
 		r = semel(t, d.URL, "dlq", "resume", "1", "-yes", "-json", "-schema", d.Schema)
-		require.JSONEq(t, `{"job": 1, "chosen": 1, "behind": 3, "changed": 2, "begun": [1, 2], "refused": [], "stopped": true, "cause": "blocked",
+		require.JSONEq(t, `{"job": 1, "chosen": 1, "behind": 3, "changed": 2, "begun": [1, 2], "refused": [], "stopped": true, "cause": "blocked", "calls": 0,
 			"left": 2, "blocked_keys": 1, "blockers": [{"seq": 3, "key": "a", "dead_letter_id": 3, "error": "the account is closed"}]}`, r.stdout)
 	})
 }
@@ -142,4 +144,72 @@ func TestDrain_Usage(t *testing.T) {
 		require.Equal(t, 2, r.code, args)
 		require.Contains(t, r.stderr, "-group", args)
 	}
+}
+
+// The dead letter has used all its attempts, so the garbage behind it waits for retries. The preview says so, and
+// the report has the command that removes that garbage.
+func TestDrain_ExhaustedCause(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	d := dropper{Ledger: consoletest.NewLedger(t, true), family: "dlq", verb: "discard"}
+	d.Exhaust(t, consoletest.Garbage, consoletest.Garbage, consoletest.Garbage, "ok")
+	require.Contains(t, unwrapped(d.run(t, "-drain").stdout), "first waits for its retries")
+
+	r := d.run(t, "-drain", "-yes")
+
+	require.Contains(t, unwrapped(r.stderr), "has failed with the same error, but waits for a retry")
+	require.NotContains(t, r.stderr, "another cause")
+	advice := regexp.MustCompile(`inbox remove -group \w+ -drain`).FindString(r.stderr)
+	require.Contains(t, mustRun(t, d.DB, append(strings.Fields(advice), "-yes")...), "2 removed in all")
+	listed := mustRun(t, d.DB, "dlq", "list", "-job", "1")
+	require.Contains(t, listed, "a-0")
+	require.NotContains(t, listed, "a-1")
+}
+
+// Each message charges a card before it fails. The preview warns of that, and the report counts the charges.
+func TestDrain_CountsCalls(t *testing.T) {
+	t.Parallel()
+
+	eachDropper(t, func(t *testing.T, d dropper) {
+		d.Charges = true
+		d.Add(t, "a", 0, consoletest.Garbage, consoletest.Garbage, "ok", consoletest.Garbage)
+		d.Replica(t)
+		d.AwaitFailed(t, 1)
+
+		require.Contains(t, unwrapped(d.run(t, "-drain").stdout), "do run, and make their calls")
+		require.Contains(t, unwrapped(d.run(t, "-drain", "-yes").stdout), "made 2 calls")
+	})
+}
+
+// An operator has found a group with -search. The same filter narrows its removal.
+func TestInboxRemove_GroupWithSearch(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	d := dropper{Ledger: consoletest.NewLedger(t, true), family: "inbox", verb: "remove"}
+	d.Add(t, "a", 0, consoletest.Garbage)
+	d.Add(t, "b", 0, consoletest.Garbage)
+	d.Replica(t)
+	d.AwaitFailed(t, 2)
+
+	require.Contains(t, d.run(t, "-search", "b-0", "-yes").stdout, "1 of 1 removed")
+	require.Equal(t, []string{"b-0"}, d.Dropped(t))
+}
+
+// A job has had no process for half a minute. The console called it interrupted, and the command running.
+func TestJobs_Interrupted(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	l := consoletest.NewLedger(t, false)
+	l.Add(t, "a", 0, consoletest.Garbage)
+	l.Replica(t)
+	l.AwaitFailed(t, 1)
+	l.StoppedDiscard(t, false)
+
+	l.Exec(t, `UPDATE dead_letter_jobs SET state = 'running', created_at = now() - interval '1 h', driven_at = now() + interval '1 h'`)
+	require.Contains(t, mustRun(t, l.DB, "dlq", "jobs"), "running")
+	l.Exec(t, `UPDATE dead_letter_jobs SET driven_at = now() - interval '30 s'`)
+	require.Contains(t, mustRun(t, l.DB, "dlq", "jobs"), "interrupted")
 }

@@ -34,11 +34,13 @@ func TestPreviews_WarnOfASeries(t *testing.T) {
 	stop()
 
 	for command, want := range map[string][]string{
-		"dlq discard 1 2":                                {named, run},
-		"dlq discard -consumer shipping":                 {named, run},
-		"dlq replay -consumer shipping":                  nil,
-		"inbox remove -consumer shipping semel.schedule": {clock},
-		"inbox remove -consumer shipping expire:7":       {"id stays in use"},
+		"dlq discard 1 2":                                 {named, run},
+		"dlq discard -consumer shipping":                  {named, run},
+		"dlq replay -consumer shipping":                   nil,
+		"inbox remove -consumer shipping semel.schedule":  {"does not skip its next run", clock},
+		"inbox run-now -consumer shipping semel.schedule": {"starts an extra run"},
+		"inbox run-now -consumer shipping expire:7":       nil,
+		"inbox remove -consumer shipping expire:7":        {"id stays in use"},
 	} {
 		preview := s.semel(t, strings.Fields(command)...)
 		require.Contains(t, preview.stderr, "-yes", command)

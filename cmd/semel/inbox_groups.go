@@ -63,7 +63,7 @@ func inboxGroups(c *invocation) runFunc {
 			}
 			if len(shown) > 0 {
 				fmt.Fprintln(c.stdout, "after a fix: semel inbox run-now -group GROUP, with the same filter")
-				fmt.Fprintln(c.stdout, "if the messages must not run: semel inbox remove -group GROUP")
+				fmt.Fprintln(c.stdout, "if the messages must not run: semel inbox remove -group GROUP, with the same filter")
 			}
 			return nil
 		})

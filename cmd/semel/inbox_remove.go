@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
@@ -32,6 +33,8 @@ func inboxRemove(c *invocation) runFunc {
 	all := c.flags.Bool("all", false, "all its messages except scheduled timers, instead of ids")
 	timers := c.flags.Bool("timers", false, "with -key or -all, also the scheduled timers")
 	group := c.flags.String("group", "", "the messages of this `group` that wait for a retry, see \"semel inbox groups\"")
+	var search retrying.Filter
+	searchFlag(c, &search)
 	job := dlqjobs.Config{Action: dlqjobs.Remove}
 	drainFlag(c, &job.Drain)
 	c.flags.StringVar(&job.Note, "why", "", "with -group, the `reason`, which the audit log keeps as a note")
@@ -46,8 +49,8 @@ func inboxRemove(c *invocation) runFunc {
 		case *group != "" && (len(ids)+len(*seqs) > 0 || filtered || *timers):
 			return c.usage("choose messages by -group, or by ids or other flags, not both")
 		case *group != "":
-		case job.Drain || job.Note != "":
-			return c.usage("-drain and -why need -group: see \"semel inbox groups\"")
+		case job.Drain || job.Note != "" || search.Search != "":
+			return c.usage("-drain, -search and -why need -group: see \"semel inbox groups\"")
 		case len(*seqs) > 0 && (f.Consumer != "" || len(ids) > 0 || filtered):
 			return c.usage("choose messages by -seq or by -consumer with ids or flags, not both")
 		case len(*seqs) == 0 && (f.Consumer == "" || len(ids) == 0 && !filtered):
@@ -66,7 +69,7 @@ func inboxRemove(c *invocation) runFunc {
 		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inboxstore.Store) error {
 			if *group != "" {
 				job.By = name
-				return removeGroup(ctx, c, conn, f.Consumer, *group, job, confirmed)
+				return removeGroup(ctx, c, conn, dlqjobs.RetryFilter{Group: *group, Search: search.Search, Consumer: f.Consumer}, job, confirmed)
 			}
 			// -type selects the scheduled timers of that type too. -key and -all do so only with -timers.
 			records, err := chooseStored(ctx, conn, store, f, ids, *seqs, *timers || f.Type != "")

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
@@ -73,7 +75,7 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 		if err != nil {
 			return err
 		}
-		p.objects = storedObjects(records)
+		p.objects, p.caution = storedObjects(records), actions.BeforeRunNow(records...)
 		p.print = func() error { return printStored(c.stdout, records) }
 		results := make(map[string]inboxstore.RunNowResult)
 		p.apply = func(name string) error {
@@ -91,11 +93,23 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 			return string(results[id].State), nil
 		}
 		err = previewAndApply(c, confirmed, p)
+		if err == nil && !confirmed.asJSON {
+			noteExtraRuns(c.stdout, records)
+		}
 		if !confirmed.asJSON {
 			noteHalts(ctx, c, conn, consumer)
 		}
 		return err
 	})
+}
+
+// noteExtraRuns says where the outcome of a schedule's extra run is shown. Its timer only starts that run.
+func noteExtraRuns(w io.Writer, records []inboxstore.Record) {
+	for i := range records {
+		if actions.StartsExtraRun(records[i]) {
+			fmt.Fprintf(w, "to see the outcome of the extra run: semel show %s\n", display.Escape(display.ShellWord(records[i].Message.ID)))
+		}
+	}
 }
 
 // whyNotNow explains why a message could not be made ready.

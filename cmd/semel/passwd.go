@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/internal/operator/login"
@@ -16,29 +18,37 @@ line of standard input. Add the printed line to the file of "semel console -user
   semel passwd ann -role act >> users
 
 The last line of a name counts, so the same command changes a password or a role.
+Without -role, a user keeps the role that the file has. If the command cannot read
+that file, as in a pipe, the role is view, and the command says so.
 To remove a user, delete every line of that name.`
 
 // passwd prints a line for the console's file of users.
 func passwd(c *invocation) runFunc {
 	c.takesArguments()
-	role := c.flags.String("role", login.View, "the user's `role`: view, or act to also perform actions and view payloads")
+	given := c.flags.String("role", "", "the user's `role`: view, or act to also perform actions and view payloads (default the role in the file, or else view)")
 	c.offer("role", login.View, login.Act)
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s takes one argument, the user's name; it reads the password from the terminal or standard input", c.path)
 		}
-		if err := login.CheckUser(c.args[0], *role); err != nil {
+		name := c.args[0]
+		users, isKnown := appendedTo(c.stdout)
+		role := cmp.Or(*given, login.RoleOf(users, name))
+		if err := login.CheckUser(name, role); err != nil {
 			return c.usage("%s", err)
 		}
 		password, err := input.Password(ctx, c.stderr)
 		if err != nil {
 			return err
 		}
-		line, err := login.Line(c.args[0], *role, password)
+		line, err := login.Line(name, role, password)
 		if err != nil {
 			return err
 		}
-		if mayEndMidLine(c.stdout) {
+		if *given == "" && !isKnown {
+			fmt.Fprintln(c.stderr, "this line has the role view: if the user must be able to act, repeat the command with -role act")
+		}
+		if mayEndMidLine(c.stdout, users) {
 			line = "\n" + line
 		}
 		_, err = fmt.Fprintln(c.stdout, line)
@@ -46,24 +56,39 @@ func passwd(c *invocation) runFunc {
 	}
 }
 
-// mayEndMidLine reports whether w is a file that may lack its final line break. The new user would then join
-// the last line, and the console would refuse the whole file. If the file cannot be read, mayEndMidLine
-// reports true, because an empty line is harmless.
-func mayEndMidLine(w io.Writer) bool {
-	file, ok := w.(*os.File)
+// appendedTo returns the content of the file that w writes to. It reports false if w is a terminal or a pipe,
+// or if the file cannot be read.
+func appendedTo(w io.Writer) (content string, ok bool) {
+	file, _, ok := regularFile(w)
 	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
-		return false
+		return "", false
 	}
 	readable, err := os.Open(file.Name()) // the shell has opened the file only for writing
 	if err != nil {
-		return true
+		return "", false
 	}
 	defer func() { _ = readable.Close() }()
-	last := make([]byte, 1)
-	_, err = readable.ReadAt(last, info.Size()-1)
-	return err != nil || last[0] != '\n'
+	text, err := io.ReadAll(readable)
+	return string(text), err == nil
+}
+
+// mayEndMidLine reports whether w is a file that may lack its final line break. The new user would then join
+// the last line, and the console would refuse the whole file. If the file's content could not be read,
+// mayEndMidLine reports true, because an empty line is harmless.
+func mayEndMidLine(w io.Writer, content string) bool {
+	_, size, ok := regularFile(w)
+	return ok && size > 0 && !strings.HasSuffix(content, "\n")
+}
+
+// regularFile returns w with its size, if it is a regular file.
+func regularFile(w io.Writer) (_ *os.File, size int64, ok bool) {
+	file, ok := w.(*os.File)
+	if !ok {
+		return nil, 0, false
+	}
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return nil, 0, false
+	}
+	return file, info.Size(), true
 }

@@ -79,3 +79,27 @@ func TestPasswd_Appends(t *testing.T) {
 		require.True(t, strings.HasPrefix(string(after), want), "%q", after)
 	}
 }
+
+// An operator changes the password of a user who may act, and names no role. That user keeps the role.
+func TestPasswd_KeepsTheRole(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	path := filepath.Join(t.TempDir(), "users")
+	users, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	require.NoError(t, err)
+	for _, args := range []string{"ann -role act", "ann", "vera", "ann -role view", "ann"} {
+		cmd := program(t.Context(), "", strings.Fields("passwd "+args)...)
+		cmd.Stdin, cmd.Stdout = strings.NewReader("correct horse\n"), users
+		require.NoError(t, cmd.Run())
+	}
+	require.NoError(t, users.Close())
+
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Regexp(t, `^ann:.*:act\nann:.*:act\nvera:.*:view\nann:.*:view\nann:.*:view\n$`, string(content))
+
+	piped, err := runPasswd(t, "correct horse\n", "ann")
+	require.NoError(t, err)
+	require.Contains(t, piped, "this line has the role view")
+}

@@ -320,7 +320,8 @@ func (r *recoverCommand) printPauses(gaps []lostcommits.Loss, pauses []consumerp
 		hasGap := slices.ContainsFunc(gaps, func(l lostcommits.Loss) bool { return l.Consumer == pause.Consumer })
 		if hasGap && pause.Paused() {
 			fmt.Fprintf(r.stdout, "\n%q is %s\n", pause.Consumer, pauseText(pause))
-			fmt.Fprintln(r.stdout, `Its recovery is on hold while an operator has it paused: run "semel consumer resume NAME".`)
+			fmt.Fprintf(r.stdout, "Its recovery is on hold while an operator has it paused: run \"semel consumer resume %s\".\n",
+				display.Escape(display.ShellWord(pause.Consumer)))
 		}
 	}
 }

@@ -233,7 +233,7 @@ func TestRecover_NewTopicID(t *testing.T) {
 	require.NoError(t, err)
 
 	for _, command := range []string{"check", "doctor"} {
-		require.Regexp(t, `(?s)a topic's ID changed.*NAME\s+-yes.*NAME\s+-accept`, transcript(t, db, command))
+		require.Regexp(t, `(?s)a topic's ID changed.*-topic\s+[a-z]\S*\s+-yes.*-topic\s+[a-z]\S*\s+-accept`, transcript(t, db, command))
 	}
 	requireGolden(t, "recover_new_topic_id.txt", transcript(t, db, "recover -accept", "recover -topic orders -accept"))
 }

@@ -95,6 +95,7 @@ func storyMessage(m history.Message) output.Object {
 	o.PutText("key", m.Key)
 	o.PutText("correlation_id", m.CorrelationID)
 	o.PutText("set_by", m.SetBy)
+	o.PutText("extra_run", m.ExtraRun)
 	if len(m.DeadTimers) > 0 {
 		o["dead_timers"] = m.DeadTimers
 	}
@@ -170,7 +171,7 @@ func printStory(w io.Writer, s *history.Story) {
 	}
 	for _, m := range s.Messages {
 		heading("message %s at %s: %s", messageName(&m), strconv.Quote(m.Consumer), messageOutcome(&m))
-		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID, "a timer of", m.SetBy)
+		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID, "a timer of", m.SetBy, "started the extra run", m.ExtraRun)
 		if m.Mismatch {
 			printNames(w, "dedup id", m.ClaimedAs)
 		}

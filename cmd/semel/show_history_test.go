@@ -2,12 +2,14 @@ package main_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // reusedInvoice returns a service that has handled an invoice with a call. A second invoice under the same id is
@@ -100,4 +102,22 @@ func TestShow_AggregatesWithOneID(t *testing.T) {
 	one := mustRun(t, s.DB, "show", "-aggregate-type", "customer", "42")
 	require.Contains(t, one, "aggregate customer 42")
 	require.NotContains(t, one, "quarantined")
+}
+
+// An operator starts an extra run of a schedule, which fails. The command that the report names shows that
+// failure, and nothing of another schedule.
+func TestShow_ExtraRunOfASchedule(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	s := consoletest.NewSchedules(t)
+	report := mustRun(t, s.DB, "inbox", "run-now", "-consumer", "fees", "semel.schedule", "-yes")
+	s.Await(t, 1, `SELECT count(*) FROM dead_letters`)
+
+	_, id, found := strings.Cut(report, "extra run: semel show '")
+	require.True(t, found, report)
+	id, _, _ = strings.Cut(id, "'")
+	story := mustRun(t, s.DB, "show", id)
+	require.Regexp(t, `(?s)started the extra run fees@.*message fees@\S+ at "fees": dead`, story)
+	require.NotContains(t, story, "payouts")
 }

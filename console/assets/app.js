@@ -37,6 +37,16 @@ function inUse(part) {
 const typedIn = (root) => $$('textarea, input:not([type]), input[type=text], input[type=search]', root)
   .filter((field) => field.value !== field.defaultValue);
 
+// The page of an editor cannot be loaded again, and the browser must not store a payload. So the browser asks
+// before a reload or a link drops an edit. A refused edit is unsaved too, although nothing was typed since.
+let isSending = false;
+document.addEventListener('submit', () => { isSending = true; });
+window.addEventListener('beforeunload', (e) => {
+  const editor = $('#editor');
+  if (editor && !isSending && (typedIn(editor).length || $('[aria-invalid]', editor))) e.preventDefault();
+  isSending = false;
+});
+
 // Returns the field of next that stands for field, if there is one.
 function twinOf(field, next) {
   const home = (f) => f.parentElement.closest('[id]')?.id;
@@ -44,8 +54,15 @@ function twinOf(field, next) {
 }
 
 // Typed text moves into the new form. If that is gone, the text is shown above the page. A ticked box or a
-// chosen answer does not move, because the operator decided it on the old figures.
+// chosen answer does not move, because the operator decided it on the old figures. A box with data-keep
+// does move: it is an option of the action, and confirms nothing.
 function carryInput(part, next) {
+  for (const box of $$('[data-keep]:checked', part)) {
+    const twin = twinOf(box, next);
+    if (!twin) continue;
+    twin.checked = true;
+    twin.closest('[data-live]')?.setAttribute('data-touched', '');
+  }
   for (const menu of $$('select', part)) {
     const twin = twinOf(menu, next);
     if (twin && [...twin.options].some((option) => option.value === menu.value)) twin.value = menu.value;

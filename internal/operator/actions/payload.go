@@ -23,7 +23,9 @@ func payloadWarning(original *handler.Message, payload []byte) string {
 		return "The new payload is empty."
 	case !isInvalid && !utf8.Valid(text):
 		return "The new payload is JSON, but not UTF-8, so handler.JSON refuses it if it reads the invalid bytes. Save it as UTF-8."
-	case !isInvalid || !isJSON(original):
+	case !isInvalid:
+		return nullWarning(original, payload)
+	case !isJSON(original):
 		return ""
 	case isJSONLines(text) && !json.Valid(withoutBOM(original.Payload)): // the original may be damaged NDJSON
 		return ""

@@ -44,6 +44,9 @@ type reviewed struct {
 	reason   dlq.Reason // empty for a stored message
 	redacted bool
 
+	// unordered is set for a dead letter without a key, although its consumer keeps the order of each key.
+	unordered bool
+
 	// done and unknown have the steps of the calls that the provider has, or may have, carried out.
 	// unresolved has the unknown ones for which no operator has allowed a retry.
 	done, unknown, unresolved []string
@@ -52,7 +55,7 @@ type reviewed struct {
 // ReviewLetters reviews the dead letters with these ids.
 func (s Store) ReviewLetters(ctx context.Context, db inboxstore.DB, ids ...int64) (Review, error) {
 	messages, err := pgscan.All(ctx, db, func(row pgx.CollectableRow) (m reviewed, err error) {
-		err = row.Scan(&m.consumer, &m.consumerID, &m.claimedAs, &m.timer, &m.reason, &m.redacted)
+		err = row.Scan(&m.consumer, &m.consumerID, &m.claimedAs, &m.timer, &m.reason, &m.redacted, &m.unordered)
 		return m, err
 	}, s.sql("review_letters"), ids, producers.Timer)
 	if err != nil {
@@ -153,7 +156,7 @@ func (r Review) Replay() Caution {
 		}
 		return forCalls("Resolve the call %.64q first. Until then a replay fails again.", m.unresolved)
 	})
-	return Caution{Warnings: slices.Concat(repeats, unresolved, r.limit()), Confirm: len(repeats) > 0}
+	return Caution{Warnings: slices.Concat(repeats, unresolved, r.collect(orderWarning), r.limit()), Confirm: len(repeats) > 0}
 }
 
 // Edit returns the caution for replacing the payload of original, and replaying it. An edited message keeps
@@ -241,13 +244,25 @@ func repeatWarning(m *reviewed) []string {
 	return nil
 }
 
+// orderWarning warns of a dead letter that has held no key, for example because inbox.Config.Key could not decode
+// its payload.
+func orderWarning(m *reviewed) []string {
+	if !m.unordered {
+		return nil
+	}
+	return []string{"The message has no key, so its order was not kept. Later messages about the same entity may have been handled already."}
+}
+
 // timerWarnings says how dropping a timer affects later timers, or the runs of a schedule.
 func timerWarnings(m *reviewed) []string {
 	switch name := producers.TimerName(m.timer); {
 	case m.timer == "":
 		return nil
 	case name == producers.Clock: // the timer that starts the runs of a schedule
-		return []string{"Dropping a schedule's timer also drops the record of its last period. If the schedule has a next run time, a process starts a new series, and no run covers the time before it."}
+		return []string{
+			"Dropping a schedule's timer does not skip its next run: within a minute, a process that has the schedule sets a new timer.",
+			"It drops the record of its last period, so no run covers the time before the new timer was set.",
+		}
 	case name != "":
 		return []string{"A named timer that is dropped cannot set its next timer. If it recurs, its series ends until your program sets that name again."}
 	case producers.IsRunID(m.consumer, m.timer):

@@ -3,9 +3,11 @@ package actions
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -43,4 +45,18 @@ func (s Store) onTimer(ctx context.Context, db inboxstore.DB, seen *inboxstore.R
 		}
 		return act(nested{tx}) // a transaction that act begins becomes a savepoint of tx
 	})
+}
+
+// BeforeRunNow returns the caution for [Store.RunNow] on these stored messages or timers.
+func BeforeRunNow(records ...inboxstore.Record) Caution {
+	if slices.ContainsFunc(records, StartsExtraRun) {
+		return warning("This starts an extra run of the schedule, whose period ends now. It replaces no scheduled run, " +
+			"so work that does not depend on the period, such as a flat fee, is done once more.")
+	}
+	return Caution{}
+}
+
+// StartsExtraRun reports whether a record is the timer of a schedule, and is not due yet.
+func StartsExtraRun(record inboxstore.Record) bool {
+	return record.State == inboxstore.StateScheduled && producers.TimerName(record.Message.ID) == producers.Clock
 }

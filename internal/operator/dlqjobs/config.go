@@ -15,7 +15,7 @@ import (
 type Action string
 
 // The actions. Each has the effect of [inboxstore.Store.Replay], [inboxstore.Store.Discard]
-// or [dlqstore.Store.Assign] on every letter that is still open.
+// or [dlqstore.Store.Assign] on every letter that is still open, and still has its cause.
 const (
 	Replay  Action = "replay"
 	Discard Action = "discard"

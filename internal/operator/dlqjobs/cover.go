@@ -3,7 +3,6 @@ package dlqjobs
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
@@ -21,8 +21,8 @@ import (
 // [Config.Drain] those that wait behind the selected ones. This file lists them, and drain.go acts on them.
 //
 // The list is fixed when the job starts. A bound on seq or on the time could not replace it, because a
-// transaction may draw both long before it commits its message. The table dead_letter_job_items holds the
-// list under the negated id of the job, with each message's seq in the column letter_id.
+// transaction may draw both long before it commits its message. The table dead_letter_job_messages holds
+// the list.
 
 // Cover describes the stored messages that a job covers. It is zero for a job that has only letters.
 type Cover struct {
@@ -44,6 +44,9 @@ type Removal struct {
 	// Behind counts the messages that wait behind the selected ones, to keep the order of their keys.
 	Behind int64
 
+	// Beyond counts the matching messages that the limit has left out.
+	Beyond int64
+
 	// Messages has the selected messages, oldest first.
 	Messages []Selected
 }
@@ -54,30 +57,43 @@ type Selected struct {
 	Timer string
 }
 
-// SelectRetrying returns the stored messages of a group of package retrying. The consumer's name may be
-// empty: it only shortens the search, which reads all stored messages. It writes nothing.
-func (s Store) SelectRetrying(ctx context.Context, db inboxstore.DB, consumer, group string) (Removal, error) {
-	r := Removal{Selection: Selection{Filter: normalized(dlq.Filter{Consumer: consumer}), Retrying: group}}
+// RetryFilter selects stored messages that wait for a retry.
+type RetryFilter struct {
+	// Group is the id of a group of package retrying, and Search the text of its [retrying.Filter].
+	Group, Search string
+
+	// Consumer may be empty: it only shortens the search, which reads all stored messages.
+	Consumer string
+
+	// Limit selects only the oldest messages, if it is positive.
+	Limit int
+}
+
+// SelectRetrying returns the stored messages that match f. It writes nothing.
+func (s Store) SelectRetrying(ctx context.Context, db inboxstore.DB, f RetryFilter) (Removal, error) {
+	r := Removal{Selection: Selection{Filter: normalized(dlq.Filter{Consumer: f.Consumer}), Retrying: f.Group, Search: f.Search}}
 	err := r.check()
 	if err == nil {
 		options := pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}
-		err = pgx.BeginTxFunc(ctx, db, options, func(tx pgx.Tx) (err error) {
-			if r.At, err = clock(ctx, tx); err != nil {
-				return err
-			}
-			selected, err := s.findRetrying(ctx, tx, &r, math.MaxInt64)
-			if err != nil {
-				return err
-			}
-			behind, err := s.behind(ctx, tx, selected, r.At)
-			r.Count, r.Behind = int64(len(selected.seqs)), int64(len(behind))
-			return err
-		})
+		err = pgx.BeginTxFunc(ctx, db, options, func(tx pgx.Tx) error { return s.previewRemoval(ctx, tx, &r, f.Limit) })
 	}
 	if err != nil {
-		return Removal{}, fmt.Errorf("select the stored messages of group %.64q: %w", group, err)
+		return Removal{}, fmt.Errorf("select the stored messages of group %.64q: %w", f.Group, err)
 	}
 	return r, nil
+}
+
+func (s Store) previewRemoval(ctx context.Context, tx pgx.Tx, r *Removal, limit int) (err error) {
+	if r.At, err = clock(ctx, tx); err != nil {
+		return err
+	}
+	selected, err := s.findRetrying(ctx, tx, r, func(int64) bool { return limit <= 0 || len(r.Messages) < limit })
+	if err != nil {
+		return err
+	}
+	behind, err := s.behind(ctx, tx, selected, r.At)
+	r.Seqs, r.Count, r.Behind = selected.seqs, int64(len(selected.seqs)), int64(len(behind))
+	return err
 }
 
 // places holds the positions of some stored messages of one consumer, in parallel slices.
@@ -87,8 +103,9 @@ type places struct {
 	keys     []pgtype.Int8
 }
 
-// findRetrying returns the oldest messages of r's selection, and completes the description in r.
-func (s Store) findRetrying(ctx context.Context, tx pgx.Tx, r *Removal, limit int64) (found places, err error) {
+// findRetrying offers the messages that have the cause of r to wanted, oldest first, and returns those that it
+// accepts. It completes the description in r.
+func (s Store) findRetrying(ctx context.Context, tx pgx.Tx, r *Removal, wanted func(seq int64) bool) (found places, err error) {
 	var (
 		seq     int64
 		key     pgtype.Int8
@@ -96,9 +113,13 @@ func (s Store) findRetrying(ctx context.Context, tx pgx.Tx, r *Removal, limit in
 	)
 	consumer := pgtype.Int4{Int32: dedup.ConsumerID(r.Filter.Consumer), Valid: r.Filter.Consumer != ""}
 	err = pgscan.Each(ctx, tx, []any{&seq, &key, &found.consumer, &r.Filter.Consumer, &r.Type, &r.Pattern, &message.ID, &message.Timer}, func() {
+		if !wanted(seq) {
+			r.Beyond++
+			return
+		}
 		found.seqs, found.keys = append(found.seqs, seq), append(found.keys, key)
 		r.Messages = append(r.Messages, message)
-	}, s.sql("retrying"), consumer, r.Retrying, r.At, limit, producers.Timer)
+	}, s.sql("retrying"), consumer, retrying.SearchPattern(r.Search), r.Retrying, producers.Timer, r.At)
 	return found, err
 }
 
@@ -127,7 +148,10 @@ func (s Store) cover(ctx context.Context, tx pgx.Tx, job int64, sel Selection, c
 		err      error
 	)
 	if cfg.Action == Remove {
-		selected, err = s.findRetrying(ctx, tx, &Removal{Selection: sel}, sel.Count)
+		selected, err = s.findRetrying(ctx, tx, &Removal{Selection: sel}, func(seq int64) bool {
+			_, wasPreviewed := slices.BinarySearch(sel.Seqs, seq)
+			return wasPreviewed
+		})
 		list = selected.seqs
 	} else {
 		selected, err = s.findParked(ctx, tx, job)

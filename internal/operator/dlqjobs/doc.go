@@ -10,6 +10,9 @@
 // A job is one decision on a fixed list of letters. The list and the progress are
 // stored, so any process can show, drive, stop or resume the job.
 //
+// A job leaves a letter that has failed with another cause since the job began. It also leaves a stored
+// message that its preview did not cover, or whose error has changed.
+//
 // A job changes each of its letters at most once, even after a crash. The change
 // and the progress commit together. A letter that dies again stays open.
 // The job keeps the result of each replay, even if the letter is later changed or purged.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
@@ -80,8 +81,8 @@ func (d *driver) look(ctx context.Context, tx pgx.Tx) (ended bool, err error) {
 	}
 	v.due = slices.DeleteFunc(slices.Clone(v.lanes), func(l lane) bool { return !l.head.hasCause })
 
-	var consumer consumerState
-	if err := pgscan.Into(ctx, tx, []any{&consumer.paused, &consumer.takesMessages}, s.sql("consumer"), d.id, d.job.ConsumerID); err != nil {
+	consumer, err := s.consumerOf(ctx, tx, &d.job)
+	if err != nil {
 		return false, err
 	}
 	state, cause := v.verdict(&d.job, consumer)
@@ -89,15 +90,29 @@ func (d *driver) look(ctx context.Context, tx pgx.Tx) (ended bool, err error) {
 		return false, nil
 	}
 	b := &pgx.Batch{}
-	b.Queue(s.sql("advance"), d.id, string(state), string(cause), "", false)
-	if state == Done {
+	if state == Done { // the database refuses to end a job that still has a list
 		b.Queue(s.sql("uncover"), d.id)
 	}
+	b.Queue(s.sql("advance"), d.id, string(state), string(cause), "", false)
 	return true, tx.SendBatch(ctx, b).Close()
 }
 
 // consumerState is the result of queries/consumer.sql.
-type consumerState struct{ paused, takesMessages bool }
+type consumerState struct {
+	name                      string
+	paused, justResumed, runs bool
+}
+
+// takesMessages is false just after a resume, because a process may need a few seconds to notice that.
+func (c consumerState) takesMessages() bool { return c.runs && !c.justResumed }
+
+// consumerOf returns the state of the consumer whose stored messages a job covers, or else of the consumer of its
+// next letter. The state is zero if there is no such consumer.
+func (s Store) consumerOf(ctx context.Context, q pgscan.Querier, job *Job) (c consumerState, err error) {
+	id := pgtype.Int4{Int32: job.ConsumerID, Valid: job.CoversMessages()}
+	err = pgscan.Into(ctx, q, []any{&c.name, &c.paused, &c.justResumed, &c.runs}, s.sql("consumer"), job.ID, id)
+	return c, err
+}
 
 // verdict returns the next state of a job after a look, and the cause if it stops. The first case that
 // applies decides.
@@ -109,7 +124,7 @@ func (v *drain) verdict(job *Job, consumer consumerState) (State, Cause) {
 		return Done, ""
 	case !canMove:
 		return Stopped, Blocked
-	case len(v.due) == 0 && (consumer.paused || !consumer.takesMessages && still > min(idleWait, job.TryWait)):
+	case len(v.due) == 0 && (consumer.paused || !consumer.takesMessages() && still > min(idleWait, job.TryWait)):
 		return Stopped, NoConsumer
 	case still > job.TryWait:
 		return Stopped, Stalled

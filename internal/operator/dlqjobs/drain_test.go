@@ -65,7 +65,7 @@ func (b *drainBundle) removal(t *testing.T) dlqjobs.Removal {
 	t.Helper()
 	survey, err := retrying.NewStore(b.Schema).Survey(t.Context(), b.Pool, retrying.Filter{})
 	require.NoError(t, err)
-	r, err := b.store.SelectRetrying(t.Context(), b.Pool, "", survey.Groups[0].ID)
+	r, err := b.store.SelectRetrying(t.Context(), b.Pool, dlqjobs.RetryFilter{Group: survey.Groups[0].ID})
 	require.NoError(t, err)
 	return r
 }
@@ -137,7 +137,7 @@ func TestDrain_LeavesLaterMessagesAndOtherKeys(t *testing.T) {
 			recorded = append(recorded, d.By+" "+string(d.Action))
 		}
 		require.Equal(t, []string{"ann discard", "ann discard", "ann discard", "ann discard", "ann note"}, recorded)
-		require.Zero(t, b.Count(t, `SELECT count(*) FROM dead_letter_job_items WHERE job_id < 0`), "a finished job keeps no list of messages")
+		require.Zero(t, b.Count(t, `SELECT count(*) FROM dead_letter_job_messages`), "a finished job keeps no list of messages")
 	})
 }
 
@@ -188,7 +188,7 @@ func TestDrain_AnotherCause(t *testing.T) {
 		require.Equal(t, dlqjobs.Backlog{Messages: 4, BlockedKeys: 2, Blockers: []dlqjobs.Blocker{
 			{Seq: left.Blockers[0].Seq, Key: "a", LetterID: letter, Error: "the account is closed"},
 			{Seq: left.Blockers[1].Seq, Key: "b", Error: "the account is locked"},
-		}}, left)
+		}, Consumer: "ledger", Obstacle: "2 keys are blocked by another cause, or by a later message."}, left)
 
 		inboxes := inboxstore.New(b.Schema)
 		for _, blocker := range left.Blockers {
@@ -236,7 +236,7 @@ func TestDrain_ConsumerDoesNotRun(t *testing.T) {
 
 				require.Equal(t, tt.want, job.Cause)
 				require.Equal(t, []string{"a-0"}, b.Dropped(t))
-				require.Equal(t, dlqjobs.Backlog{Messages: 2}, left)
+				require.Equal(t, []int64{2, 0}, []int64{left.Total(), left.BlockedKeys})
 			})
 		})
 	}
@@ -420,4 +420,59 @@ func TestStart_RefusesMisplacedDrain(t *testing.T) {
 		_, err := b.store.Start(t.Context(), b.Pool, tt.sel, tt.cfg)
 		require.ErrorIs(t, err, dlqjobs.ErrInvalid, tt.name)
 	}
+}
+
+// A removal drains a key whose next message has the same error, but has become a dead letter. The job does not
+// call that another cause.
+func TestDrain_SameErrorInADeadLetter(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setupDrain(t, dlqjobs.Remove)
+	b.Add(t, "a", 0, garbage, garbage, "ok")
+	stop := b.Replica(t)
+	b.AwaitFailed(t, 1)
+	stop()
+	b.Config.Retry.Attempts = 1
+	b.Replica(t)
+
+	_, left := b.drive(t, b.start(t, b.selectGarbage(t), dlqjobs.Config{Drain: true}))
+
+	require.Contains(t, left.Obstacle, "has failed with the same error, but is a dead letter")
+	require.NotContains(t, left.Obstacle, "another cause")
+}
+
+// The list of a removal travels in a form. Its largest size, with wide gaps between the messages, must come back whole.
+func TestSelection_TokenHoldsTheLargestList(t *testing.T) {
+	t.Parallel()
+
+	sel := dlqjobs.Selection{Retrying: "0123456789ab", Search: "EUR", Count: dlqjobs.MaxInToken, At: time.Unix(1, 0).UTC()}
+	for n := range int64(dlqjobs.MaxInToken) {
+		sel.Seqs = append(sel.Seqs, 1<<50+n*1_000_000_000)
+	}
+
+	parsed, err := dlqjobs.ParseSelection(sel.Token())
+
+	require.NoError(t, err)
+	require.Equal(t, sel, parsed)
+}
+
+// More messages have the cause than a form can hold. The removal takes the oldest, and counts the others.
+func TestRemove_Limit(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setupDrain(t, dlqjobs.Remove)
+	for _, key := range []string{"a", "b", "c"} {
+		b.Add(t, key, 0, garbage)
+	}
+	b.Replica(t)
+	b.AwaitFailed(t, 3)
+
+	r, err := b.store.SelectRetrying(t.Context(), b.Pool, dlqjobs.RetryFilter{Group: b.removal(t).Retrying, Limit: 2})
+	require.NoError(t, err)
+	b.drive(t, b.start(t, r.Selection, dlqjobs.Config{}))
+
+	require.Equal(t, []int64{2, 1}, []int64{r.Count, r.Beyond})
+	require.Equal(t, []string{"a-0", "b-0"}, b.Dropped(t))
 }

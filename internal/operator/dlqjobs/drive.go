@@ -155,12 +155,12 @@ func (d *driver) watchConsumer(ctx context.Context, tx pgx.Tx, job *Job) error {
 	}
 	d.ceiling = job.Started + job.MaxUnanswered() - max(job.Pending()-heldUp, 0)
 
-	var paused, takesMessages bool
-	if err := pgscan.Into(ctx, tx, []any{&paused, &takesMessages}, d.store.sql("consumer"), d.id, nil); err != nil {
+	consumer, err := d.store.consumerOf(ctx, tx, job)
+	if err != nil {
 		return err
 	}
 	successes, isFirstCheck := job.Handled+job.Superseded, d.job.ID == 0
-	if paused || isFirstCheck && !takesMessages {
+	if consumer.paused || isFirstCheck && !consumer.takesMessages() {
 		d.probing, d.successes = true, successes
 	} else if successes > d.successes {
 		d.probing = false
@@ -296,7 +296,7 @@ func isConflict(err error) bool {
 }
 
 // startLetters applies the job's action to its next n letters, and moves the job past them. A letter that
-// the action has not changed, for example because it is no longer open, counts as refused.
+// the action has not changed, for example because it is no longer open or has another cause, counts as refused.
 func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int64) error {
 	s := d.store
 
@@ -311,17 +311,7 @@ func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int
 	if len(ids) == 0 {
 		return fmt.Errorf("%d dead letters are missing from the job's list: stop the job and start a new one", p.left)
 	}
-
-	// A replay needs the payload. For that action, the last argument leaves out the letters that have lost it.
-	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("open_letters"), ids, d.job.Action == Replay)
-	if err != nil {
-		return err
-	}
-	by, err := s.operator(ctx, tx, &d.job)
-	if err != nil {
-		return err
-	}
-	changed, err := s.apply(ctx, tx, &d.job, letters, by)
+	changed, err := s.changeLetters(ctx, tx, &d.job, ids)
 	if err != nil {
 		return err
 	}

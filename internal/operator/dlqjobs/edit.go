@@ -72,7 +72,7 @@ func (s Store) Edit(ctx context.Context, db inboxstore.DB, id int64, payload []b
 // [deadletters.ErrChanged] if the letter is missing, not open or redacted.
 func (s Store) edit(ctx context.Context, tx pgx.Tx, id int64, payload msgrow.Payload, by string) error {
 	// The argument true leaves out a letter whose payload is redacted.
-	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("open_letters"), []int64{id}, true)
+	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("editable_letter"), id)
 	if err != nil || len(letters) == 0 {
 		return cmp.Or(err, deadletters.ErrChanged)
 	}

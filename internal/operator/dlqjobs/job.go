@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 const (
@@ -24,6 +25,9 @@ const (
 	// maxUnsettled is the number of replays of an ended job that may be missing from its stored counters. Each
 	// read must count those again, so above this number [Store.settleEnded] stores their results.
 	maxUnsettled = 100
+
+	// InterruptedAfter is how long a running job may be without a driver before it counts as [Job.Interrupted].
+	InterruptedAfter = 15 * time.Second
 )
 
 // State is the state of a job. The texts are stored.
@@ -67,8 +71,9 @@ type Job struct {
 	Config
 	Filter dlq.Filter
 
-	// Retrying is the group of stored messages that a [Remove] has selected.
-	Retrying string
+	// Retrying is the group of stored messages that a [Remove] has selected, and Search the text that
+	// their errors must contain.
+	Retrying, Search string
 	Cover
 
 	// Cause and StoppedBy are set while the job is [Stopped].
@@ -76,11 +81,15 @@ type Job struct {
 	Cause     Cause
 	StoppedBy string
 
+	// Interrupted reports that the job is [Running], but that no process seems to drive it.
+	Interrupted bool
+
 	// Trying reports that the try has not succeeded yet.
 	Trying bool
 
 	// Total is the length of the list. The job has changed Started letters. It has
-	// left Refused letters unchanged, because they were redacted or no longer open.
+	// left Refused letters unchanged, because they were redacted, were no longer open, or had failed
+	// with another cause.
 	Total, Started, Refused int64
 
 	// These divide the started letters of a [Replay]. Superseded and Skipped had no
@@ -110,6 +119,7 @@ func (j Job) Pending() int64 { return j.Waiting - j.Failing }
 type scope struct {
 	dlq.Filter
 	Retrying string `json:",omitempty"`
+	Search   string `json:",omitempty"`
 	Cover
 }
 
@@ -155,7 +165,7 @@ func (s Store) settleEnded(ctx context.Context, db inboxstore.DB) {
 
 func (s Store) status(ctx context.Context, q pgscan.Querier, id int64) (status, error) {
 	// The arguments after id mean any state, any group, and at most one job.
-	found, err := pgscan.All(ctx, q, decodeStatus, s.sql("jobs"), id, "", "", 1)
+	found, err := pgscan.All(ctx, q, decodeStatus, s.sql("jobs"), id, "", "", 1, stored.Interval(InterruptedAfter))
 	if err != nil || len(found) == 0 {
 		return status{}, cmp.Or(err, ErrNoJob)
 	}
@@ -181,7 +191,7 @@ func (s Store) Jobs(ctx context.Context, db inboxstore.DB, f JobFilter) ([]Job, 
 	jobs, err := pgscan.All(ctx, db, func(row pgx.CollectableRow) (Job, error) {
 		st, err := decodeStatus(row)
 		return st.Job, err
-	}, s.sql("jobs"), nil, string(f.State), strings.ToLower(f.Group), cmp.Or(f.Limit, defaultJobs))
+	}, s.sql("jobs"), nil, string(f.State), strings.ToLower(f.Group), cmp.Or(f.Limit, defaultJobs), stored.Interval(InterruptedAfter))
 	if err != nil {
 		return nil, fmt.Errorf("list jobs: %w", err)
 	}
@@ -195,7 +205,7 @@ func decodeStatus(row pgx.CollectableRow) (st status, err error) {
 	err = row.Scan(&st.ID, &st.Action, &st.By, &st.Owner, &rate, &st.MaxFailures, &st.Try, &tryWait, &filter,
 		&st.State, &st.Cause, &st.StoppedBy, &st.Trying, &st.Total, &st.Started, &st.Refused,
 		&st.Handled, &st.Superseded, &st.Skipped, &st.DiedAgain, &st.Waiting, &st.Failing, &st.ready, &st.accepted, &st.overdue,
-		pgscan.Time(&created), pgscan.Time(&driven), pgscan.Time(&ended))
+		pgscan.Time(&created), pgscan.Time(&driven), pgscan.Time(&ended), &st.Interrupted)
 	if err != nil {
 		return st, err
 	}
@@ -204,7 +214,8 @@ func decodeStatus(row pgx.CollectableRow) (st status, err error) {
 	st.Rate, err = strconv.ParseFloat(rate, 64)
 	var sc scope
 	err = cmp.Or(err, json.Unmarshal([]byte(filter), &sc))
-	st.Filter, st.Retrying, st.Cover, st.Drain = sc.Filter, sc.Retrying, sc.Cover, sc.Behind > 0
+	st.Filter, st.Retrying, st.Search = sc.Filter, sc.Retrying, sc.Search
+	st.Cover, st.Drain = sc.Cover, sc.Behind > 0
 	if st.Retrying != "" {
 		st.Action = Remove
 	}

@@ -2,25 +2,19 @@ package dlqjobs
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/deadletters"
-	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/stored"
 )
 
-const (
-	// passingFailure is how long the retries of a message may last before it counts as blocking its key.
-	passingFailure = 30 * time.Second
-
-	// maxBlockers is the length of [Backlog.Blockers].
-	maxBlockers = 5
-)
+// passingFailure is how long the retries of a message may last before it counts as blocking its key.
+const passingFailure = 30 * time.Second
 
 // lane is a sequence of stored messages that a job covers, of which only the first can run. If the job
 // drains, that is a key up to its last covered message. Otherwise each message is a lane of its own.
@@ -69,7 +63,8 @@ func (s Store) withHeads(ctx context.Context, q pgscan.Querier, job *Job, lanes 
 		l := lanes[index]
 		l.head = h
 		return l, err
-	}, s.sql("heads"), job.ConsumerID, job.ID, keys, messages, lasts, job.Retrying, job.Filter.Group, stored.Interval(passingFailure))
+	}, s.sql("heads"), job.ConsumerID, retrying.SearchPattern(job.Search), keys, messages, lasts, job.Retrying, job.Filter.Group,
+		stored.Interval(passingFailure), job.ID)
 }
 
 // storedMessage is a row of queries/stored_message.sql. The ID of its Letter is 0 if it has no dead letter.
@@ -88,70 +83,4 @@ func (s Store) loadHead(ctx context.Context, q pgscan.Querier, job *Job, h head)
 		}
 		return m, err
 	}, s.sql("stored_message"), job.ConsumerID, h.id)
-}
-
-// Backlog describes the messages that a job covers, and that are still stored.
-type Backlog struct {
-	Messages int64
-
-	// BlockedKeys counts the keys whose first message is a dead letter or keeps failing, and is not the job's to
-	// drop. Blockers has the first few of those messages.
-	BlockedKeys int64
-	Blockers    []Blocker
-}
-
-// Blocker is a stored message that blocks its key.
-type Blocker struct {
-	Seq int64
-	Key string
-
-	// LetterID is 0 if the message waits for a retry. Error is its latest error.
-	LetterID int64
-	Error    string
-}
-
-// Backlog returns what is left of the stored messages that a job covers. It reads all stored messages of
-// the job's consumer, unless the job is done or covers none.
-func (s Store) Backlog(ctx context.Context, db inboxstore.DB, job *Job) (b Backlog, err error) {
-	if !job.CoversMessages() || job.State == Done {
-		return b, nil
-	}
-	options := pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}
-	if err := pgx.BeginTxFunc(ctx, db, options, func(tx pgx.Tx) error { return s.backlog(ctx, tx, job, &b) }); err != nil {
-		return Backlog{}, fmt.Errorf("count the remaining messages of job %d: %w", job.ID, err)
-	}
-	return b, nil
-}
-
-func (s Store) backlog(ctx context.Context, tx pgx.Tx, job *Job, b *Backlog) error {
-	lanes, err := s.lanes(ctx, tx, job)
-	if err != nil {
-		return err
-	}
-	if lanes, err = s.withHeads(ctx, tx, job, lanes); err != nil {
-		return err
-	}
-	for _, l := range lanes {
-		b.Messages += l.count
-		if !job.Drain || job.Left() > 0 || !l.isBlocked() { // a letter that the job has not reached is no blocker
-			continue
-		}
-		b.BlockedKeys++
-		if len(b.Blockers) == maxBlockers {
-			continue
-		}
-		m, err := s.loadHead(ctx, tx, job, l.head)
-		if err != nil {
-			return err
-		}
-		blocker := Blocker{Seq: l.head.seq, Key: string(m.Key)}
-		if m.parked {
-			blocker.LetterID = m.ID
-		}
-		if len(m.errors) > 0 {
-			blocker.Error = m.errors[0]
-		}
-		b.Blockers = append(b.Blockers, blocker)
-	}
-	return nil
 }

@@ -27,6 +27,41 @@ var claimLimits = dedupstore.NewLimits(lockWait, time.Minute)
 // replaying already belongs to an earlier decision.
 var onlyOpen = []dlq.State{dlq.Open}
 
+// changeLetters applies the action of a job to those of the letters ids that it may still change, and returns
+// them. The caller holds the job's lock.
+func (s Store) changeLetters(ctx context.Context, tx pgx.Tx, job *Job, ids []int64) ([]deadletters.Letter, error) {
+	by, err := s.operator(ctx, tx, job)
+	if err != nil {
+		return nil, err
+	}
+	before, err := s.errorsHash(ctx, tx, job, ids)
+	if err != nil {
+		return nil, err
+	}
+	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("open_letters"), ids, job.ID)
+	if err != nil {
+		return nil, err
+	}
+	changed, err := s.apply(ctx, tx, job, letters, by)
+	if err != nil {
+		return nil, err
+	}
+	after, err := s.errorsHash(ctx, tx, job, ids)
+	if err == nil && after != before {
+		return nil, deadletters.ErrChanged
+	}
+	return changed, err
+}
+
+// errorsHash returns a hash of the letters' errors if job is a discard. A discard waits for a running replay
+// after it has read the letter, and that replay may then fail with another cause.
+func (s Store) errorsHash(ctx context.Context, tx pgx.Tx, job *Job, ids []int64) (int64, error) {
+	if job.Action != Discard {
+		return 0, nil
+	}
+	return pgscan.One(ctx, tx, pgx.RowTo[int64], s.sql("errors_hash"), ids)
+}
+
 // apply runs the action of a job on open letters, and returns the letters that it changed.
 // The error is [deadletters.ErrChanged] if another decision came first.
 func (s Store) apply(ctx context.Context, tx pgx.Tx, job *Job, letters []deadletters.Letter, by string) ([]deadletters.Letter, error) {

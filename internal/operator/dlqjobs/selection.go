@@ -3,7 +3,9 @@ package dlqjobs
 import (
 	"context"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -13,27 +15,72 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // maxToken bounds the input of [ParseSelection], in bytes.
-const maxToken = 64 << 10
+const maxToken = 1 << 20
 
 // Selection describes the open dead letters that matched a filter at one time. It holds their bounds and not
-// their ids, so it is small enough for an HTML form.
+// their ids, so it is small enough for an HTML form. A removal has a selection of stored messages instead.
 type Selection struct {
 	Filter dlq.Filter
 
 	// Retrying is set by [Store.SelectRetrying]. The selection then has the stored messages of that group
 	// instead of letters, and Filter names only their consumer.
-	Retrying string `json:",omitempty"`
+	//
+	// Its name in a token differs from that in a job, so that a program which would ignore Search and Seqs
+	// refuses the token.
+	Retrying string `json:"RetryGroup,omitempty"`
+
+	// Search is the text that an error of each stored message contains, or empty. Seqs lists those messages.
+	// No bound could stand for them, because their errors change with each retry.
+	Search string `json:",omitempty"`
+	Seqs   Seqs   `json:",omitempty"`
 
 	// Count is the number of letters, and LastID the highest id among them.
 	Count, LastID int64
 
 	// At is the database's time. Letters that fail later are not selected.
 	At time.Time
+}
+
+// MaxInToken is the number of stored messages that are certain to fit into a [Selection.Token].
+const MaxInToken = 100_000
+
+// Seqs lists stored messages by their seq, in ascending order. Its text holds the differences between them,
+// which take a byte or two each.
+type Seqs []int64
+
+// MarshalText implements [encoding.TextMarshaler].
+func (s Seqs) MarshalText() ([]byte, error) {
+	var packed []byte
+	var previous int64
+	for _, seq := range s {
+		packed = binary.AppendVarint(packed, seq-previous)
+		previous = seq
+	}
+	return base64.RawURLEncoding.AppendEncode(nil, packed), nil
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (s *Seqs) UnmarshalText(text []byte) error {
+	packed, err := base64.RawURLEncoding.AppendDecode(nil, text)
+	if err != nil {
+		return err
+	}
+	*s = nil
+	for seq := int64(0); len(packed) > 0; {
+		difference, size := binary.Varint(packed)
+		if size <= 0 {
+			return errors.New("a list of messages is malformed")
+		}
+		seq, packed = seq+difference, packed[size:]
+		*s = append(*s, seq)
+	}
+	return nil
 }
 
 // Select returns the open letters that match f. If [dlq.Filter.Limit] is positive,
@@ -93,6 +140,9 @@ func (sel Selection) check() error {
 		if !msgrow.Storable(text) {
 			return fmt.Errorf("%w: filter %.64q is not text", ErrInvalid, text)
 		}
+	}
+	if err := retrying.CheckSearch(sel.Search); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if f.Limit < 0 || sel.Count < 0 || sel.LastID < 0 {
 		return fmt.Errorf("%w: limit %d, count %d and last id %d must not be negative", ErrInvalid, f.Limit, sel.Count, sel.LastID)

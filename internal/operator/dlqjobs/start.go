@@ -29,6 +29,7 @@ const (
 // Start stores a job with the ids of the selected letters that are still open.
 // It changes no letter: call [Store.Drive]. The job never has more than
 // [Selection.Count] letters, and none that failed after [Selection.At].
+// A removal covers those of [Selection.Seqs] that still have their cause.
 //
 // The error wraps [ErrInvalid], [ErrEmpty] or [ErrStarted], or comes from the
 // database. With [ErrStarted], Start also returns the other job.
@@ -58,7 +59,7 @@ func (s Store) Start(ctx context.Context, db inboxstore.DB, sel Selection, cfg C
 // same selection was started before, or if a job with the same filter is running. It then returns that other
 // job with [ErrStarted].
 func (s Store) start(ctx context.Context, tx pgx.Tx, sel Selection, cfg Config) (status, error) {
-	filter, err := json.Marshal(scope{Filter: sel.Filter, Retrying: sel.Retrying})
+	filter, err := json.Marshal(scope{Filter: sel.Filter, Retrying: sel.Retrying, Search: sel.Search})
 	if err != nil {
 		return status{}, err
 	}
@@ -97,7 +98,7 @@ func (s Store) fill(ctx context.Context, tx pgx.Tx, job int64, sel Selection, cf
 			return status{}, err
 		}
 	}
-	sc := scope{Filter: sel.Filter, Retrying: sel.Retrying}
+	sc := scope{Filter: sel.Filter, Retrying: sel.Retrying, Search: sel.Search}
 	if cfg.CoversMessages() {
 		if sc.Cover, err = s.cover(ctx, tx, job, sel, cfg, total); err != nil {
 			return status{}, err

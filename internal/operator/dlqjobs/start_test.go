@@ -1,17 +1,20 @@
 package dlqjobs_test
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -132,4 +135,85 @@ func FuzzParseSelection(f *testing.F) {
 		require.GreaterOrEqual(t, sel.Count, int64(0))
 		require.NotZero(t, sel.At)
 	})
+}
+
+// After the start of a job, one letter is replayed and fails with another error, and one with the same error.
+// A copy of the third arrives. No job changes the first, and each changes the third.
+func TestDrive_LeavesALetterWithAnotherCause(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name    string
+		action  dlqjobs.Action
+		byGroup bool
+		want    []int64
+	}{
+		{name: "DiscardGroup", action: dlqjobs.Discard, byGroup: true, want: []int64{2, 3}},
+		{name: "ReplayGroup", action: dlqjobs.Replay, byGroup: true, want: []int64{2, 3}},
+		{name: "AssignGroup", action: dlqjobs.Assign, byGroup: true, want: []int64{2, 3}},
+		{name: "DiscardConsumer", action: dlqjobs.Discard, want: []int64{3}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, nil)
+			b.kill(t, 1, 3)
+			sel := b.selectAll(t)
+			if tt.byGroup {
+				sel.Filter.Group = b.groupOf(t, 1)
+			}
+			job, err := b.store.Start(t.Context(), b.Pool, sel, dlqjobs.Config{Action: tt.action})
+			require.NoError(t, err)
+			for id, failure := range map[int64]error{1: handler.Permanent(errors.New("the address is missing")), 2: errRefused} {
+				b.failure.Store(&failure)
+				outcome, err := b.in.Replay(t.Context(), id)
+				require.NoError(t, err)
+				require.Equal(t, handler.Dead, outcome)
+			}
+			b.exec(t, `UPDATE dead_letters SET count = count + 1, last_failed_at = clock_timestamp() WHERE id = 3`)
+
+			remaining, err := b.store.Remaining(t.Context(), b.Pool, job.ID)
+			require.NoError(t, err)
+			b.drive(t, job.ID)
+
+			started, _, err := b.store.Letters(t.Context(), b.Pool, job.ID)
+			require.NoError(t, err)
+			require.Equal(t, tt.want, started)
+			require.EqualValues(t, len(tt.want), remaining)
+		})
+	}
+}
+
+// A discard has read its letter, and waits for the claim of a replay. That replay fails with another error.
+func TestDrive_CauseChangesDuringADiscard(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, nil)
+	b.kill(t, 1, 1)
+	sel := b.selectAll(t)
+	sel.Filter.Group = b.groupOf(t, 1)
+	job, err := b.store.Start(t.Context(), b.Pool, sel, dlqjobs.Config{Action: dlqjobs.Discard})
+	require.NoError(t, err)
+	var driver errgroup.Group
+	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
+		_, err := tx.Exec(t.Context(), `SELECT FROM processed_messages FOR UPDATE;
+			UPDATE dead_letters SET errors = '{the address is missing}', last_failed_at = clock_timestamp()`)
+		driver.Go(func() (err error) {
+			job, err = b.store.Drive(t.Context(), b.Pool, job.ID, nil)
+			return err
+		})
+		b.awaitBlocked(t, tx)
+		return err
+	}))
+
+	require.NoError(t, driver.Wait())
+	require.Equal(t, []int64{0, 1}, []int64{job.Started, job.Refused})
+}
+
+func (b *testBundle) groupOf(t *testing.T, letter int64) string {
+	t.Helper()
+	group, err := dlqstore.New(b.Schema).GroupOf(t.Context(), b.Pool, letter)
+	require.NoError(t, err)
+	return group
 }

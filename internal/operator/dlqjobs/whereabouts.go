@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -40,8 +41,26 @@ func (s Store) Whereabouts(ctx context.Context, db inboxstore.DB, id int64) ([]P
 	return places, nil
 }
 
+// Discarded returns the letters that a job has discarded or removed, without those that were reopened. It returns
+// at most limit, newest first. If before is positive, they have lower ids than that.
+func (s Store) Discarded(ctx context.Context, db inboxstore.DB, id, before int64, limit int) ([]dlq.Letter, error) {
+	ids, err := pgscan.All(ctx, db, pgx.RowTo[int64], s.sql("discarded"), id, cmp.Or(before, math.MaxInt64), limit)
+	if err != nil {
+		return nil, fmt.Errorf("list the dead letters of job %d: %w", id, err)
+	}
+	var letters []dlq.Letter
+	for _, letter := range ids {
+		found, err := s.letters.List(ctx, db, dlq.Filter{After: letter - 1, Before: letter + 1, Limit: 1})
+		if err != nil {
+			return nil, err
+		}
+		letters = append(letters, found...)
+	}
+	return letters, nil
+}
+
 // Remaining counts the letters that a job would change if it continued: those of [Job.Left] that no other
-// decision has taken. It reads each of them.
+// decision has taken, and that still have their cause. It reads each of them.
 func (s Store) Remaining(ctx context.Context, db inboxstore.DB, id int64) (int64, error) {
 	n, err := pgscan.One(ctx, db, pgx.RowTo[int64], s.sql("remaining"), id)
 	if err != nil {

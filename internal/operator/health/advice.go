@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/semel-go/semel/internal/display"
 )
 
 // This file has the one table of advice. The console, semel status, semel check and semel doctor all show
@@ -37,7 +39,7 @@ const (
 )
 
 // advice is a row of the table. In its text, backquotes enclose a command, and # stands for
-// [Concern.number].
+// [Concern.number]. In a command, NAME stands for the consumer, and TOPIC for the topic of a loss.
 type advice struct {
 	kind      Kind
 	situation situation
@@ -56,7 +58,7 @@ func adviceTable() []advice {
 	)
 	return []advice{
 		{LostCommits, usual, "review the output of `semel recover`, then add -yes to reprocess the records"},
-		{LostCommits, topicInDoubt, "if the topic was recreated, run `semel recover -topic NAME -yes`; if it has kept its records, run `semel recover -topic NAME -accept`"},
+		{LostCommits, topicInDoubt, "if the topic was recreated, run `semel recover -topic TOPIC -yes`; if it has kept its records, run `semel recover -topic TOPIC -accept`"},
 		{Resend, usual, "resend the messages from that time range, then run `semel recover -accept -consumer NAME`"},
 		{GoingBack, usual, "keep the consumer running; `semel recover` shows its progress"},
 		{GoingBack, pausedByOperator, resume},
@@ -146,10 +148,22 @@ func (c *Concern) Advice() (s Sentence) {
 	}
 	for n, text := range strings.Split(strings.ReplaceAll(table[i].text, "#", strconv.FormatInt(c.number, 10)), "`") {
 		if n%2 == 1 {
-			s = append(s, Command(text))
+			s = append(s, Command(c.withNames(text)))
 		} else {
 			s = append(s, text)
 		}
 	}
 	return s
+}
+
+// withNames puts the names of the concern into a command, so that an operator can copy it.
+func (c *Concern) withNames(command string) string {
+	var names []string
+	if c.Consumer != "" {
+		names = append(names, "NAME", display.ShellWord(c.Consumer))
+	}
+	if c.Loss != nil && len(c.Loss.Gaps) > 0 {
+		names = append(names, "TOPIC", display.ShellWord(c.Loss.Gaps[0].Topic))
+	}
+	return strings.NewReplacer(names...).Replace(command)
 }

@@ -67,7 +67,8 @@
 //   - The first of many messages failed 3 minutes ago, and 5% of the messages since then wait
 //     for a retry. Together they have at least 3 failed attempts.
 //   - For 3 minutes, each minute with messages had more than four failed attempts per handled
-//     message. At least 10 attempts have failed, in 3 different minutes.
+//     message. At least 10 attempts have failed, in 3 different minutes. This case ends as soon as no failed
+//     message is stored, and one that had been failing for a minute has succeeded after the latest failure.
 //   - A serial consumer has stood still for 3 minutes, behind messages that each took 30 seconds or more.
 //   - No process knows a message's type. It was stored 3 minutes ago, and is still postponed
 //     although there is no outage.

@@ -18,6 +18,9 @@ func (j *judge) failures(c *Consumer) {
 	isWidespread := j.hasLasted(f.Since, failingAfter) && f.Attempts >= failingAttempts &&
 		failed*failingShare >= failed+c.handledSince(f.Since)
 	streak, stop := j.failingStreak(c), j.standstillOf(c)
+	if c.Repaired && f.Messages.N == 0 {
+		streak = time.Time{}
+	}
 	switch {
 	case stop != nil && stop.SeenAt.Sub(stop.BeganAt) >= failingAfter:
 		j.add(NeedsPerson, standstill(c, stop))

@@ -244,12 +244,13 @@ func (r *reading) readActivity(ctx context.Context) error {
 
 // readLastErrors reads the latest error of each consumer whose attempts nearly all fail. The inbox may have
 // no error to show for it, because some failing messages are never stored, as with slow timeouts.
+// It also reads whether those failures have ended.
 func (r *reading) readLastErrors(ctx context.Context) error {
 	for _, c := range r.consumers {
 		if r.state.failingStreak(c).IsZero() {
 			continue
 		}
-		if err := pgscan.Into(ctx, r.db, []any{&c.LastError}, r.sql("last_error"), c.Name, maxExamined); err != nil {
+		if err := pgscan.Into(ctx, r.db, []any{&c.LastError, &c.Repaired}, r.sql("last_error"), c.Name, maxExamined, time.Minute.Microseconds()); err != nil {
 			return fmt.Errorf("find the last error of %.64q: %w", c.Name, err)
 		}
 	}

@@ -144,6 +144,10 @@ type Consumer struct {
 	// LastError is that of the latest failed attempt. It is read only while nearly all attempts fail.
 	LastError string
 
+	// Repaired reports that, after that attempt, a message succeeded that had failed a minute or more before. The
+	// counts of each minute cannot show such a repair until a later minute has successes.
+	Repaired bool
+
 	// These say why its stored messages wait: for a retry, behind a failing or dead message of their key, or
 	// for a circuit breaker.
 	Failures Failures

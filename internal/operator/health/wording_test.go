@@ -172,3 +172,14 @@ func TestWording_KeyHasStoppedItsPartition(t *testing.T) {
 	c.Alarms[0].SeenAt = ago(1)
 	require.Equal(t, `key "k" of "shipping" is blocking 199 messages`, health.Judge(state)[0].Summary())
 }
+
+// The advice had the word NAME in its command. It now has the consumer, in a form that a shell reads as one argument.
+func TestWording_CommandNamesTheConsumer(t *testing.T) {
+	t.Parallel()
+
+	for name, want := range map[string]string{"orders.eu": "orders.eu", "ann's `#` NAME": "'ann'\\''s `#` NAME'"} {
+		c := health.Concern{Kind: health.Stopped, Consumer: name}
+
+		require.Contains(t, c.Advice(), health.Command("semel consumer retire "+want))
+	}
+}

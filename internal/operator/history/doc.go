@@ -44,6 +44,7 @@
 // A cancelled timer leaves no trace, and the record of a handled one does not name its cause.
 //
 // A named timer that renews itself stays in the story of its first message and of each renewal.
+// If an operator has run the timer of a schedule, its story also has the extra run that this timer has started.
 // Any other chain of timers breaks at a handled timer. For example, a message sets timer A, and A's handler
 // sets timer B. The record of the handled A does not name the message, so nothing links B to that message.
 //

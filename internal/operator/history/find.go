@@ -85,7 +85,7 @@ type stage = func(context.Context) error
 // the found messages to their timers.
 func (f *finder) run(ctx context.Context, match ...stage) (*Story, error) {
 	for _, next := range slices.Concat([]stage{f.readCatalog}, match, []stage{
-		f.readCandidates, f.matchWebhooks, f.followNames, f.followTimers, f.readWrittenEvents, f.readBlockingEvents,
+		f.readCandidates, f.matchWebhooks, f.followNames, f.followExtraRuns, f.followTimers, f.readWrittenEvents, f.readBlockingEvents,
 		f.followCorrelations, f.readDecisions, f.readJobNotes, f.readHalts, f.readRequests,
 	}) {
 		if err := next(ctx); err != nil {

@@ -28,6 +28,17 @@ type Story struct {
 // IsEmpty reports whether the search has found nothing.
 func (s *Story) IsEmpty() bool { return len(s.Messages)+len(s.Events)+len(s.Requests) == 0 }
 
+// ExtraRuns returns the runs of schedules that operators have started: see [Message.ExtraRun].
+func (s *Story) ExtraRuns() (runs []*Message) {
+	for i := range s.Messages {
+		run := &s.Messages[i]
+		if run.ID != "" && slices.ContainsFunc(s.Messages, func(timer Message) bool { return timer.ExtraRun == run.ID }) {
+			runs = append(runs, run)
+		}
+	}
+	return runs
+}
+
 // Message is the history of one message at one consumer.
 type Message struct {
 	Consumer string
@@ -65,6 +76,10 @@ type Message struct {
 	// for other messages, and for a timer that was handled without becoming a dead letter.
 	// If a named timer's handler sets the next timer of that name, the new timer inherits SetBy.
 	SetBy string
+
+	// ExtraRun is set for the timer of a schedule that an operator has run before its time. It is the id of the
+	// run that this timer has started, which is in the story too.
+	ExtraRun string
 
 	// DeadTimers has the ids of the story's timers that follow from this message and are dead letters. The
 	// message's work is then unfinished, even if its State is processed. A timer does not record which

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/semel-go/semel/dedup"
@@ -20,20 +21,20 @@ const tooManyTimers = "The messages have set more timers: at most %d are shown, 
 
 // matchTimerName tries the search text as a timer's name. A later stage reads the ids in f.candidates.
 func (f *finder) matchTimerName(ctx context.Context) error {
-	ids, err := f.latestTimers(ctx, []string{f.text})
+	ids, err := f.latestTimers(ctx, []string{f.text}, f.consumers)
 	f.candidates = append(f.candidates, ids...)
 	return err
 }
 
-// latestTimers returns the UUID of the latest timer of each name, at each consumer. It finds them through
+// latestTimers returns the UUID of the latest timer of each name, at each of the consumers. It finds them through
 // the names' aliases: rows of processed_messages that lead from a name to its latest timer.
-func (f *finder) latestTimers(ctx context.Context, names []string) (ids []string, err error) {
+func (f *finder) latestTimers(ctx context.Context, names []string, consumers []int32) (ids []string, err error) {
 	var aliases []string
 	for _, name := range names {
 		aliases = append(aliases, dedup.HashID(producers.TimerAlias(name)...).String())
 	}
 	var id string
-	err = f.each(ctx, f.sql("match_timer_name"), []any{aliases, f.consumers}, []any{&id}, func() {
+	err = f.each(ctx, f.sql("match_timer_name"), []any{aliases, consumers}, []any{&id}, func() {
 		ids = append(ids, dedup.MessageID(id).String())
 	})
 	return ids, err
@@ -41,24 +42,55 @@ func (f *finder) latestTimers(ctx context.Context, names []string) (ids []string
 
 // followNames adds the latest timer of each name in the story. All renewals keep the cause of the first
 // timer of their name, so followTimers does not get from one renewal to the next.
+//
+// A name belongs to one consumer. For example, the timers of all schedules have the same name.
 func (f *finder) followNames(ctx context.Context) error {
-	// causes returns the search text and all ids of the messages found so far. The id of a named timer contains
-	// its name.
-	var names []string
-	for _, id := range f.causes() {
-		if name := producers.TimerName(id); name != "" && !slices.Contains(names, name) {
-			names = append(names, name)
+	namesOf := map[int32][]string{}
+	for _, t := range f.found {
+		for _, id := range t.names { // the id of a named timer contains its name
+			if name := producers.TimerName(id); name != "" && !slices.Contains(namesOf[t.consumerID], name) {
+				namesOf[t.consumerID] = append(namesOf[t.consumerID], name)
+			}
 		}
 	}
-	if names == nil {
-		return nil
+
+	// The search text may be the id of a timer that has left no trace, so that its consumer is unknown.
+	if name := producers.TimerName(f.text); name != "" && len(namesOf) == 0 {
+		for _, consumer := range f.consumers {
+			namesOf[consumer] = []string{name}
+		}
 	}
-	ids, err := f.latestTimers(ctx, names)
-	if err != nil {
+	f.candidates = nil
+	for _, consumer := range slices.Sorted(maps.Keys(namesOf)) {
+		ids, err := f.latestTimers(ctx, namesOf[consumer], []int32{consumer})
+		if err != nil {
+			return err
+		}
+		f.candidates = append(f.candidates, ids...)
+	}
+	return f.readCandidates(ctx)
+}
+
+// followExtraRuns adds the run that a schedule's timer has started because an operator ran that timer. The period
+// of such a run ends at the time of the timer's claim, and that time gives the run's id.
+func (f *finder) followExtraRuns(ctx context.Context) error {
+	runs := map[*trail]string{}
+	f.candidates = nil
+	for _, t := range f.found {
+		if t.hasCommitted() && slices.ContainsFunc(t.names, func(id string) bool { return producers.TimerName(id) == producers.Clock }) {
+			runs[t] = producers.RunID(t.Consumer, t.processedAt)
+			f.consider(runs[t])
+		}
+	}
+	if err := f.readCandidates(ctx); err != nil {
 		return err
 	}
-	f.candidates = ids
-	return f.readCandidates(ctx)
+	for timer, run := range runs {
+		if slices.ContainsFunc(f.found, func(t *trail) bool { return t.hasID(run) }) {
+			timer.ExtraRun = run
+		}
+	}
+	return nil
 }
 
 // followTimers adds the timers that the messages have set, and those that these timers have set.

@@ -71,6 +71,15 @@ func Line(name, role, password string) (string, error) {
 	return name + ":" + string(hash) + ":" + role, nil
 }
 
+// RoleOf returns the role that the content of a file of users gives to name, and [View] for an unknown name.
+func RoleOf(content, name string) string {
+	all, _ := parseUsers(content) // an invalid line of another user does not matter
+	if all[name].mayAct {
+		return Act
+	}
+	return View
+}
+
 // parseUsers reads lines of the form name:hash:role. The last line of a name counts, so that an appended line
 // changes a password. With an error, it still returns the users of the valid lines.
 //

@@ -157,7 +157,7 @@ func size(c *inboxstore.ConsumerStatus) int64 { return max(c.Delayed+c.Taken, c.
 // addGroups adds the groups of one consumer to the survey. It examines one message more than the share, to
 // learn whether the share was enough.
 func (s Store) addGroups(ctx context.Context, tx pgx.Tx, survey *Survey, c *inboxstore.ConsumerStatus, search string, share int64) error {
-	groups, err := pgscan.All(ctx, tx, decodeGroup, s.withSearch(s.sql("groups")), c.ConsumerID, SearchPattern(search), share+1, MaxListed)
+	groups, err := pgscan.All(ctx, tx, decodeGroup, s.sql("groups"), c.ConsumerID, SearchPattern(search), share+1, MaxListed)
 	if err != nil {
 		return err
 	}

@@ -100,7 +100,7 @@ func (s Store) step(ctx context.Context, db inboxstore.DB, sel Selection, by str
 		if _, err := s.configure(ctx, tx, 0); err != nil {
 			return err
 		}
-		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready, &r.FirstDecision, &r.LastDecision}, s.withSearch(s.sql("run_now")),
+		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready, &r.FirstDecision, &r.LastDecision}, s.sql("run_now"),
 			sel.ConsumerID, SearchPattern(sel.Search), after, stepSize, sel.Group, sel.At, by)
 	})
 	r.Busy = chosen - r.Ready

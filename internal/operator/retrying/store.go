@@ -8,7 +8,6 @@ package retrying
 import (
 	"context"
 	"embed"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -32,12 +31,6 @@ type Store struct {
 // NewStore returns the store of the named schema.
 func NewStore(schemaName string) Store {
 	return Store{sql: sqlfiles.Load(queries, schemaName), inbox: inboxstore.New(schemaName)}
-}
-
-// withSearch replaces a placeholder in sql with the text of search.sql. [Store.Survey] and [Store.RunNow]
-// share that fragment, so that both select the same messages.
-func (s Store) withSearch(sql string) string {
-	return strings.ReplaceAll(sql, "/* search.sql */", s.sql("search"))
 }
 
 // configure makes the planner use indexes in tx, sets the statement timeout, and returns the time at which tx

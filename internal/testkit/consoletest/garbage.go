@@ -10,10 +10,15 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
@@ -31,6 +36,9 @@ type Ledger struct {
 
 	// Config is that of each replica that starts from now on.
 	Config inbox.Config
+
+	// Charges makes each message call a provider before its handler runs. It applies like Config.
+	Charges bool
 
 	// retries says whether garbage waits long for its retry. Otherwise it becomes a dead letter.
 	retries bool
@@ -71,7 +79,11 @@ func (l *Ledger) book(ctx context.Context, tx pgx.Tx, msg *handler.Message) erro
 // Replica runs a process of the consumer until stop is called or the test ends.
 func (l *Ledger) Replica(t *testing.T) (stop func()) {
 	t.Helper()
-	in, err := inbox.New(l.NewPool(t, 5), "ledger", l.book, l.Config)
+	pool, cfg := l.NewPool(t, 5), l.Config
+	if l.Charges {
+		cfg.Prepare = charge(t, pool, l.Schema)
+	}
+	in, err := inbox.New(pool, "ledger", l.book, cfg)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -82,6 +94,18 @@ func (l *Ledger) Replica(t *testing.T) (stop func()) {
 	})
 	t.Cleanup(stop)
 	return stop
+}
+
+// charge returns a step that calls a provider for each message. The provider always succeeds.
+func charge(t *testing.T, pool *pgxpool.Pool, schema string) func(context.Context, *handler.Message) error {
+	t.Helper()
+	ledger, err := calls.New(pool, calls.Config{Schema: schema, Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	provider := func(context.Context, string) ([]byte, error) { return []byte("charged"), nil }
+	return func(ctx context.Context, msg *handler.Message) error {
+		_, err := ledger.Do(ctx, msg, "charge", provider, calls.Options{KeyTTL: calls.NoKeys})
+		return err
+	}
 }
 
 // Entry returns message n of a key. Its id is like "a-7".
@@ -104,6 +128,34 @@ func (l *Ledger) Add(t *testing.T, key string, first int, payloads ...string) {
 func (l *Ledger) AwaitFailed(t *testing.T, n int64) {
 	t.Helper()
 	l.Await(t, n, `SELECT count(*) FROM inbox_messages WHERE parked_at IS NOT NULL OR attempts > 0 AND lease_owner IS NULL`)
+}
+
+// Exhaust stores the payloads under the key "a" of a ledger with retries. The first has only one attempt, and
+// becomes a dead letter. A replica with the usual retries then keeps running.
+func (l *Ledger) Exhaust(t *testing.T, payloads ...string) {
+	t.Helper()
+	l.Add(t, "a", 0, payloads...)
+	usual := l.Config
+	l.Config.Retry.Attempts = 1
+	stop := l.Replica(t)
+	l.Await(t, 1, `SELECT count(*) FROM dead_letters WHERE reason = 'exhausted'`)
+	stop()
+	l.Config = usual
+	l.Replica(t)
+}
+
+// StoppedDiscard starts the discard of the largest cause, and stops that job before its first letter.
+func (l *Ledger) StoppedDiscard(t *testing.T, drain bool) {
+	t.Helper()
+	groups, err := dlqstore.New(l.Schema).Groups(t.Context(), l.Pool, dlq.Filter{})
+	require.NoError(t, err)
+	jobs := dlqjobs.New(l.Schema)
+	selection, err := jobs.Select(t.Context(), l.Pool, dlq.Filter{Group: groups.List[0].ID})
+	require.NoError(t, err)
+	job, err := jobs.Start(t.Context(), l.Pool, selection, dlqjobs.Config{Action: dlqjobs.Discard, By: "ann", Drain: drain})
+	require.NoError(t, err)
+	_, err = jobs.Stop(t.Context(), l.Pool, job.ID, "ann")
+	require.NoError(t, err)
 }
 
 // Dropped returns the ids of the messages that have a discarded dead letter, sorted.

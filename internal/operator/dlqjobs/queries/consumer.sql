@@ -1,10 +1,12 @@
--- The state of consumer $2, or else that of job $1's next letter: whether an operator has paused it, and
--- whether it takes messages now. A process may need a few seconds to notice a resume.
+-- The state of consumer $2, or else that of job $1's next letter: its name, whether an operator has paused
+-- it or has just resumed it, and whether a process of it is running.
 -- No row: no letter is left, or the consumer is not registered.
 -- Locks nothing. Index: dead_letter_job_items_pkey, dead_letters_pkey, activity_processes_consumer_id_idx.
 SELECT
+    c.name,
     c.paused_at IS NOT NULL,
-    (c.resumed_at > now() - interval '10 seconds') IS NOT TRUE AND EXISTS (
+    (c.resumed_at > now() - interval '10 seconds') IS TRUE,
+    EXISTS (
         SELECT
         FROM semel.activity_processes AS p
         WHERE p.consumer_id = c.id

@@ -6,6 +6,5 @@ SELECT EXISTS (
     JOIN semel.dead_letter_job_items AS i ON i.job_id = j.id AND i.letter_id > j.last_id
     JOIN semel.dead_letters AS d ON d.id = i.letter_id
     WHERE j.id = $1::bigint
-        AND d.state = 'open'
-        AND (d.redacted_at IS NULL OR j.action <> 'replay')
+        AND /* states/job_may_change.sql */
 )

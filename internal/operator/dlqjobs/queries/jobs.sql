@@ -1,6 +1,7 @@
 -- Job $1 or, if it is NULL, the newest $4 jobs in state $2 on group $3. An empty filter matches all.
 -- Results that the job has not counted yet are added. A try is not overdue while it waits for
--- a paused consumer, and its time begins again at the resume. Locks nothing.
+-- a paused consumer, and its time begins again at the resume. The last column says whether a running job
+-- has had no driver for $5. Locks nothing.
 -- Index: dead_letter_jobs_pkey, dead_letter_job_items_job_id_idx.
 SELECT
     j.id, j.action, j.decided_by, j.owner, j.rate::text, j.max_failures, j.try, (extract(epoch FROM j.try_wait) * 1e6)::bigint, j.filter::text,
@@ -15,7 +16,8 @@ SELECT
             AND w.waiting_as IS NOT NULL
             AND (c.paused_at IS NOT NULL OR c.resumed_at + j.try_wait >= now())
     ),
-    timestamptz_send(j.created_at), timestamptz_send(j.driven_at), timestamptz_send(j.ended_at)
+    timestamptz_send(j.created_at), timestamptz_send(j.driven_at), timestamptz_send(j.ended_at),
+    j.state = 'running' AND greatest(j.created_at, j.driven_at) + $5::interval < clock_timestamp()
 FROM (
     SELECT *
     FROM semel.dead_letter_jobs

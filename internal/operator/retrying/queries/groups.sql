@@ -6,13 +6,13 @@ WITH examined AS MATERIALIZED (
     (
         SELECT i.consumer_id, i.message_id, i.ready_at, i.lease_owner, i.stored_at, i.first_failed_at, i.message_type, i.dead_letter_id, i.errors, i.waits_for
         FROM semel.inbox_messages AS i
-        WHERE i.consumer_id = $1::int AND i.ready_at > now() /* search.sql */
+        WHERE i.consumer_id = $1::int AND i.ready_at > now() /* states/retry_search.sql */
         ORDER BY i.ready_at
         LIMIT (SELECT $3::bigint)
     ) UNION ALL (
         SELECT i.consumer_id, i.message_id, i.ready_at, i.lease_owner, i.stored_at, i.first_failed_at, i.message_type, i.dead_letter_id, i.errors, i.waits_for
         FROM semel.inbox_messages AS i
-        WHERE i.consumer_id = $1 AND i.ready_at <= now() /* search.sql */
+        WHERE i.consumer_id = $1 AND i.ready_at <= now() /* states/retry_search.sql */
         ORDER BY i.ready_at
         LIMIT (SELECT $3::bigint)
     )

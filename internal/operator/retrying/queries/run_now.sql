@@ -23,7 +23,7 @@ WITH step AS MATERIALIZED (
         AND i.waits_for IS NULL
         AND coalesce(i.last_failed_at, i.stored_at) <= $6::timestamptz
         AND c.group_id = $5::text
-        /* search.sql */
+        /* states/retry_search.sql */
 ), locked AS MATERIALIZED (
     SELECT l.relation, l.location
     FROM chosen

@@ -1,7 +1,7 @@
 -- The condition that an error of the row i matches the expression $2, unless that is empty.
--- Its cause may match instead. That is slow to compute, so $2 must have a sign of a cause: see SearchPattern.
+-- Its cause may match instead. That is slow to compute, so $2 must have a sign of a cause: see retrying.SearchPattern.
 -- The last error may be the engine's count of attempts, which an operator never sees.
--- It is no statement: it replaces the comment with its name in other files.
+-- A survey, a run and a removal share it, so that all three select the same messages.
 AND ($2::text = '' OR EXISTS (
     SELECT FROM unnest(i.errors) AS e WHERE e COLLATE "C" ~ $2 AND NOT starts_with(e, 'semel attempts by schedule: ')
 ) OR CASE WHEN starts_with($2, '(?#cause)') THEN semel.error_cause(i.errors) COLLATE "C" ~ $2 ELSE false END)
