@@ -159,6 +159,7 @@ func TestDrain_CountsCalls(t *testing.T) {
 		stop := d.Replica(t)
 		d.AwaitFailed(t, 1)
 		stop()
+		d.Exec(t, `UPDATE activity_processes SET stopped_at = NULL, seen_at = now() + interval '1 hour'`) // the job keeps waiting
 		const warning = "do run, and make their calls"
 
 		job := d.offer(t, "ann").says(http.StatusOK, warning).press(d.button, "confirm", "1", "drain", "1").says(http.StatusOK, warning)

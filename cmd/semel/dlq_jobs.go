@@ -82,7 +82,15 @@ func dlqResume(c *invocation) runFunc {
 			case job.State == dlqjobs.Done:
 				return fmt.Errorf("job %d is done: there is nothing to continue", id)
 			case !confirmed.asJSON && job.CoversMessages():
-				fmt.Fprintf(c.stdout, "%s continue to %s messages of the job's cause, but none that was stored after its start:\n", willOrWould(confirmed.yes), job.Action)
+				left, err := jobs.Backlog(ctx, conn, &job)
+				if err != nil {
+					return err
+				}
+				if left.Obstacle != "" {
+					output.Wrap(c.stdout, "note: ", left.Obstacle)
+				}
+				fmt.Fprintf(c.stdout, "%s continue to %s those of the remaining %s that have the job's cause:\n",
+					willOrWould(confirmed.yes), job.Action, display.Count(left.Total(), "message"))
 			case !confirmed.asJSON:
 				remaining, err := jobs.Remaining(ctx, conn, id)
 				if err != nil {

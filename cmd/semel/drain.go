@@ -19,7 +19,7 @@ import (
 
 const aboutDrain = `With strict ordering, the messages that wait behind the selected ones may fail in the same way. With -drain, the command
 waits while the consumer handles them, and drops each one that fails with this cause. It touches no message that is stored later.
-Those messages do run, and make their calls. The report counts the calls of the messages that were dropped.
+Those messages do run, with all their calls. The report counts the calls of the messages that were dropped.
 It stops, and says what is left, if other messages block the keys, if the consumer is not running, or after 2 minutes without progress.
 `
 

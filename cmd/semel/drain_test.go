@@ -91,6 +91,10 @@ func TestDrain_ReportsAnotherCause(t *testing.T) {
 		require.Contains(t, r.stdout, "\n2 "+d.did+" in all, of 1 selected and 3 behind them\nleft: 2 messages\nkey a is blocked by dead letter 3: the account is closed\n")
 		require.Contains(t, r.stderr, "blocked by another cause")
 
+		preview := unwrapped(semel(t, d.URL, "dlq", "resume", "1", "-schema", d.Schema).stdout)
+		require.Contains(t, preview, "1 key is blocked by another cause")
+		require.Contains(t, preview, "of the remaining 2 messages")
+
 		r = semel(t, d.URL, "dlq", "resume", "1", "-yes", "-json", "-schema", d.Schema)
 		require.JSONEq(t, `{"job": 1, "chosen": 1, "behind": 3, "changed": 2, "begun": [1, 2], "refused": [], "stopped": true, "cause": "blocked", "calls": 0,
 			"left": 2, "blocked_keys": 1, "blockers": [{"seq": 3, "key": "a", "dead_letter_id": 3, "error": "the account is closed"}]}`, r.stdout)
