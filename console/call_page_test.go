@@ -29,7 +29,7 @@ func TestCallPage_ResponseAfterwards(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.Work(t)
 	early := b.visit(t, "ben").call("evt-1")
-	ann := b.visit(t, "ann").call("evt-1").press("Resolve", "found", "done").await("is done, without a response")
+	ann := b.visit(t, "ann").call("evt-1").press("Resolve", "found", "done").await("Add the response and replay")
 	late := b.visit(t, "ben").get("call?" + ann.url.RawQuery)
 	b.Fixed.Store(true)
 
@@ -57,11 +57,11 @@ func TestCallPage_DecisionOnTheCallOfAMismatch(t *testing.T) {
 	b.Exec(t, `UPDATE calls SET deadline = now()`)
 	ann, stale := b.visit(t, "ann"), b.visit(t, "ben").call("evt-1")
 
-	decided := ann.call("evt-1").press("Resolve", "found", "not-done")
+	decided := ann.call("evt-1").press("Resolve", "found", "not-done", "confirm", "1")
 
 	ann.get(first).says(http.StatusOK, "is done").omits("resolved the call")
 	decided.says(http.StatusOK, "ann resolved the call", "the provider did not carry it out")
-	stale.press("Resolve", "found", "retry").says(http.StatusConflict, "ann decided first")
+	stale.press("Resolve", "found", "retry", "confirm", "1").says(http.StatusConflict, "ann decided first")
 }
 
 // The pages of a call and an event show no stored content to any role, and only a role that may decide can act.
@@ -79,9 +79,9 @@ func TestCallAndEventPages_Rights(t *testing.T) {
 		b.visit(t, "guest").get(path).says(http.StatusForbidden)
 		viewer := b.visit(t, "viewer").get(path).says(http.StatusOK, "You have read-only access")
 		require.Contains(t, viewer.html, "disabled>"+label)
-		viewer.press(label, "found", "retry").says(http.StatusForbidden, "You do not have permission to do this")
+		viewer.press(label, "found", "retry", "confirm", "1").says(http.StatusForbidden, "You do not have permission to do this")
 		require.NotContains(t, viewer.html+b.visit(t, "ann").get(path).html, "secret")
-		decided := b.visit(t, "decider").get(path).press(label, "found", "retry").says(http.StatusOK, "decider")
+		decided := b.visit(t, "decider").get(path).press(label, "found", "retry", "confirm", "1").says(http.StatusOK, "decider")
 		require.NotContains(t, decided.html, "secret")
 	}
 	require.EqualValues(t, 2, b.Count(t, `SELECT count(*) FROM decisions WHERE action IN ('resolve_call', 'retry_event')`))
@@ -140,10 +140,10 @@ func TestCallPage_ReplacesAnEnteredResponse(t *testing.T) {
 	b := setup(t)
 	b.LoseAnswer(t, 1)
 	b.Work(t)
-	ann := b.visit(t, "ann").call("evt-1").press("Resolve", "found", "done", "result", "R-").await("Replace the response")
+	ann := b.visit(t, "ann").call("evt-1").press("Resolve", "found", "done", "result", "R-").await("Replace the response and replay").says(http.StatusOK, "no carrier")
 	ben := b.visit(t, "ben").call("evt-1")
 
-	ann.press("Replace the response", "result", "R-0").await("Replace the response")
+	ann.press("Replace the response", "result", "R-0").await("Replace the response and replay")
 	ben.press("Replace the response", "result", "R-2").says(http.StatusConflict, "ann decided first", "R-2")
 	last := ann.call("evt-1")
 	b.Fixed.Store(true)
@@ -167,7 +167,7 @@ func TestCalls_ListsDoneCallsWithoutAResponse(t *testing.T) {
 	b.Exec(t, `UPDATE calls SET result = NULL, error = 'too large' WHERE message_text = 'evt-3'`)
 	b.Work(t)
 	ann := b.visit(t, "ann")
-	ann.call("evt-1").press("Resolve", "found", "done").await("is done, without a response")
+	ann.call("evt-1").press("Resolve", "found", "done").await("Add the response and replay")
 
 	ann.get("calls").says(http.StatusOK, "for evt-1", "for evt-3").omits("evt-2")
 	ann.get("message?q=evt-2").follow("create-invoice").says(http.StatusOK, "is done").omits("Replace the response")
@@ -183,13 +183,13 @@ func TestCallPage_AfterADecision(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.LoseAnswer(t, 2)
 	ann := b.visit(t, "ann")
-	waiting := ann.call("evt-2").press("Resolve", "found", "retry").says(http.StatusOK, "is waiting to be sent")
+	waiting := ann.call("evt-2").press("Resolve", "found", "retry", "confirm", "1").says(http.StatusOK, "is waiting to be sent")
 	ann.get("message?letter=2").press("Discard").says(http.StatusOK).omits("is waiting to be sent")
 	waiting.await("is not sent again, because its message was discarded")
 	b.Fixed.Store(true)
 	b.Work(t)
 
-	resent := ann.call("evt-1").press("Resolve", "found", "not-done").await("evt-1 is done")
+	resent := ann.call("evt-1").press("Resolve", "found", "not-done", "confirm", "1").await("evt-1 is done")
 
 	resent.says(http.StatusOK, "The call was sent again afterwards", "First sent with this key", "has had 2 keys").omits("did not carry it out")
 }
@@ -233,12 +233,12 @@ func TestCallPage_OldFormKeepsAnEnteredResponse(t *testing.T) {
 	ann.call("evt-1").press("Resolve", "found", "done", "result", "R-1")
 	ann.get("message?letter=1").press("Discard")
 
-	old.press("Resolve", "found", "not-done").says(http.StatusConflict, "ann decided first")
+	old.press("Resolve", "found", "not-done", "confirm", "1").says(http.StatusConflict, "ann decided first")
 	old.press("Resolve", "found", "not-done", "result", "R-2").says(http.StatusConflict, "ann decided first", "R-2")
 
 	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE result = 'R-1'`))
-	current := ben.call("evt-1").says(http.StatusOK, "takes the stored response").omits("that you paste")
-	current.press("Resolve", "found", "not-done").says(http.StatusOK, "was not carried out")
+	current := ben.call("evt-1").says(http.StatusOK, "takes the stored response, unless you paste another")
+	current.press("Resolve", "found", "not-done", "confirm", "1").says(http.StatusOK, "was not carried out")
 }
 
 // The provider has carried out a call, but its response was not kept. Ann enters it, and discards the message.

@@ -104,8 +104,8 @@ func TestCall_Decisions(t *testing.T) {
 			ann.says(http.StatusOK, "without a command").press("Resolve").says(http.StatusBadRequest, "Choose one")
 			refused := ann.press("Resolve", "found", "retry", "result", "R-1").says(http.StatusBadRequest, "You pasted a response")
 			require.Equal(t, "R-1", textField.FindStringSubmatch(refused.html)[1])
-			ann.press("Resolve", "found", tt.found, "result", tt.result).says(http.StatusOK, "ann resolved the call")
-			ben.press("Resolve", "found", "not-done").says(http.StatusConflict, "ann decided first")
+			ann.press("Resolve", "found", tt.found, "result", tt.result, "confirm", "1").says(http.StatusOK, "ann resolved the call")
+			ben.press("Resolve", "found", "not-done", "confirm", "1").says(http.StatusConflict, "ann decided first")
 
 			b.Await(t, 1, `SELECT count(*) FROM effects`)
 			require.EqualValues(t, tt.wantGeneration, b.Count(t, `SELECT generation FROM calls WHERE result = $1 AND resolved_by = 'ann'`, []byte(tt.wantResult)))
@@ -158,11 +158,11 @@ func TestCall_NewRequestNeedsNewAnswer(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.Work(t)
 	ben := b.visit(t, "ben").call("evt-1")
-	b.visit(t, "ann").call("evt-1").press("Resolve", "found", "not-done").says(http.StatusOK)
+	b.visit(t, "ann").call("evt-1").press("Resolve", "found", "not-done", "confirm", "1").says(http.StatusOK)
 	b.Await(t, 2, `SELECT attempts FROM calls WHERE state = 4`)
 	b.Exec(t, `UPDATE calls SET deadline = now()`)
 
-	ben.press("Resolve", "found", "not-done").says(http.StatusConflict)
+	ben.press("Resolve", "found", "not-done", "confirm", "1").says(http.StatusConflict)
 	ben.press("Resolve", "found", "not-done", "result", "R-1").says(http.StatusConflict, "R-1")
 
 	require.EqualValues(t, 4, b.Count(t, `SELECT state FROM calls`))

@@ -40,8 +40,8 @@
 // an hour. If a table is listed under "Could not be checked", the page may miss a problem in it.
 //
 // A page updates itself, except for a part in which the operator uses a form or has selected text. A note
-// says when that part is out of date. The page of a call, an event or a timer does not change while it offers
-// a decision. Typed text outlasts an update, the end of a session and an outage of the database. If its form
+// says when that part is out of date. The page of an unknown call, an event or a timer does not change while it
+// offers a decision. Typed text outlasts an update, the end of a session and an outage of the database. If its form
 // is gone or was refused, the page shows the text for copying.
 //
 // The pages work without JavaScript. Only a running consumer counts the messages in its broker.

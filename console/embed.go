@@ -23,9 +23,9 @@ var (
 func parsePages() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"name": isolated, "quoted": quoted, "clip": clip, "number": number, "count": count, "pick": pick, "span": span, "link": link,
-		"reason": reasonText, "headline": headline, "version": versionOf, "uuid": uuidText, "timerName": producers.TimerName,
+		"reason": reasonText, "headline": headline, "uuid": uuidText, "timerName": producers.TimerName,
 		"callLink": callLink, "eventLink": eventLink,
-		"beforeResolve": actions.BeforeResolve, "beforeRetryEvent": actions.BeforeRetryEvents,
+		"beforeRetryEvent":   actions.BeforeRetryEvents,
 		"beforeDiscardEvent": actions.BeforeDiscardEvents, "beforeRunGroup": actions.BeforeRunGroup, "beforeRetire": actions.BeforeRetire,
 		"beforeDrain": actions.BeforeDrain, "beforeRunNow": actions.BeforeRunNow,
 	}).ParseFS(templates, "templates/*.html"))

@@ -59,7 +59,7 @@ func TestHandler_Privileges(t *testing.T) {
 	ann.get("waiting").press("Run 1 now").says(http.StatusOK, "1 message was made ready")
 	editor.press("Replay 1 corrected", "payload", `"corrected"`).says(http.StatusOK)
 	ann.do(http.MethodGet, cause, nil).press("Discard 2", "confirm", "2").await("2 messages discarded")
-	ann.call("evt-4").press("Resolve", "found", "retry").says(http.StatusOK)
+	ann.call("evt-4").press("Resolve", "found", "retry", "confirm", "1").says(http.StatusOK)
 
 	grant(schema.Relay)
 	ann.get("outbox").follow("OrderPacked").press("Retry 1 event").says(http.StatusOK)

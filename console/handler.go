@@ -149,6 +149,8 @@ func (h *Handler) routes(segment string, a Access) (serve route, method string, 
 		return h.download, http.MethodPost, a.Payloads
 	case "error-body":
 		return h.errorBodyPage, http.MethodPost, a.Payloads
+	case "call-response":
+		return h.showResponse, http.MethodPost, a.Payloads
 	case "edit":
 		return h.edit, http.MethodPost, a.Payloads && a.Decide
 	}

@@ -16,7 +16,7 @@ import (
 
 var (
 	pages   = [...]string{"", "dead", "cause?id=0123456789ab", "message?letter=1", "message?q=order-1", "outbox", "calls", "decisions"}
-	actions = [...]string{"start-job", "stop-job", "continue-job", "decide-letter", "decide-event", "decide-call", "payload", "download", "edit", "error-body"}
+	actions = [...]string{"start-job", "stop-job", "continue-job", "decide-letter", "decide-event", "decide-call", "payload", "download", "edit", "error-body", "call-response"}
 )
 
 // The page is opened without credentials. The handler refuses each page

@@ -59,7 +59,7 @@ func (b *testBundle) decideUnknownCall(t *testing.T, decision callstore.Decision
 	require.Len(t, unknown, 1)
 	require.NotZero(t, unknown[0].LetterID)
 	act := operator.NewStore(b.Schema)
-	call, err := act.ResolveCall(t.Context(), b.Pool, unknown[0].Ref, callstore.Resolution{Decision: decision, By: "ann"}, nil)
+	call, err := act.ResolveCall(t.Context(), b.Pool, unknown[0].Ref, callstore.Resolution{Decision: decision, By: "ann"})
 	require.NoError(t, err)
 	require.NoError(t, act.ReplayAfterCall(t.Context(), b.Pool, call, "ann"))
 }

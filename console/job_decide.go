@@ -133,6 +133,10 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	// since then, it is not resumed, and err stays ErrUnchanged.
 	err = actions.ErrUnchanged
 	if r.value("seen") == state.Version() && canContinue {
+		caution, cautionErr := h.actions.BeforeResumeJob(ctx, h.pool, &job)
+		if err := cmp.Or(cautionErr, r.checkConfirmed(caution)); err != nil {
+			return err
+		}
 		err = h.actions.ResumeJob(ctx, h.pool, &job, r.Access.Name)
 	}
 	switch {

@@ -71,7 +71,8 @@ func TestCause_DiscardWarnsOfTimers(t *testing.T) {
 
 	b.Exec(t, `UPDATE dead_letters SET origin_transport = $1, message_text = 'renew#0123456789abcdef' WHERE id = 500`, producers.Timer)
 
-	ann.cause().says(http.StatusOK, "its series ends", "Only the oldest 10,000")
+	ann.cause().says(http.StatusOK, "its series ends", "Only the oldest 10,000").
+		press("Replay all").says(http.StatusBadRequest, "needs a confirmation")
 }
 
 // A replay begins while its consumer is paused or stopped, and the cause is not fixed. The job can be stopped

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,9 +38,14 @@ type letterPanel struct {
 	Note string
 }
 
-// versionOf changes with each decision on a letter and each failed replay. A form
-// sends it back, so that an out-of-date page changes nothing.
-func versionOf(l *dlq.Letter) string { return fmt.Sprintf("%s-%d", l.State, l.Attempts) }
+// Seen is the version that the panel's forms send back.
+func (p *letterPanel) Seen() string { return versionOf(p.Letter, p.Review) }
+
+// versionOf changes with each decision on a letter or on a call of its message, and with each failed replay.
+// A form sends it back, so that an out-of-date page changes nothing.
+func versionOf(l *dlq.Letter, review actions.Review) string {
+	return fmt.Sprintf("%s-%d-%d", l.State, l.Attempts, review.Decisions())
+}
 
 // findLetter returns a dead letter without its payload, which may be large.
 // [dlqstore.Store.Load] would read the payload, so findLetter lists the newest letter whose id is at most id.
@@ -127,23 +131,26 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if r.value("do") != "discard" && r.value("seen") == versionOf(l) { // changeLetter refuses any other version
-		review, err := h.actions.ReviewLetters(ctx, h.pool, l.ID)
-		if err := cmp.Or(err, r.checkConfirmed(review.Replay())); err != nil {
+	review, err := h.actions.ReviewLetters(ctx, h.pool, l.ID)
+	if err != nil {
+		return err
+	}
+	if r.value("do") != "discard" && r.value("seen") == versionOf(l, review) { // changeLetter refuses any other version
+		if err := r.checkConfirmed(review.Replay()); err != nil {
 			return err
 		}
 	}
-	return h.changeLetter(ctx, r, l, decide)
+	return h.changeLetter(ctx, r, l, review, decide)
 }
 
 // changeLetter runs change if the letter is still as the operator saw it. It first compares the form's
-// version with l. Then change gets a wrapper of the pool, which compares l with the row under the
-// row's lock.
-func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func(inboxstore.DB) error) error {
+// version with l and its review. Then change gets a wrapper of the pool, which compares them with the
+// rows under the letter's lock.
+func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, review actions.Review, change func(inboxstore.DB) error) error {
 	page := link("message", "letter", l.ID)
 	err := inbox.ErrNoDeadLetter // stays if the operator's page was out of date
-	if r.value("seen") == versionOf(l) {
-		err = change(h.actions.AsSeen(h.pool, l))
+	if r.value("seen") == versionOf(l, review) {
+		err = change(h.actions.AsReviewed(h.pool, l, review))
 	}
 	switch {
 	case errors.Is(err, inbox.ErrNoDeadLetter):

@@ -71,7 +71,7 @@ func TestMessage_CallThatSucceedsLater(t *testing.T) {
 	require.Regexp(t, "began the call create-invoice.*gave up on.*the call create-invoice is done", textOf(p.html))
 }
 
-// A call succeeds, and its message is discarded. The history says so after the message's failure, and does
+// A call succeeds, and its message is discarded. The history says so at the time of the call, and does
 // not call the outcome unknown.
 func TestMessage_CallOfADiscardedMessage(t *testing.T) {
 	t.Parallel()
@@ -81,5 +81,5 @@ func TestMessage_CallOfADiscardedMessage(t *testing.T) {
 
 	p := b.visit(t, "ann").get("message?letter=1").press("Discard").omits("unknown outcome")
 
-	require.Regexp(t, "gave up on.*the call create-invoice was done, but its message ended", textOf(p.html))
+	require.Regexp(t, "the call create-invoice was done, but its message ended.*gave up on", textOf(p.html))
 }

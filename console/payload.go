@@ -133,7 +133,7 @@ func (h *Handler) payloadPage(ctx context.Context, r *request) error {
 
 func (h *Handler) readPayload(ctx context.Context, r *request, l *dlq.Letter) (*payloadView, error) {
 	r.Section, r.Title = "dead", fmt.Sprintf("Payload of dead letter %d", l.ID)
-	v := &payloadView{frame: r.frame, Letter: l, Payload: contentOf(l.Message.Payload), Seen: versionOf(l)}
+	v := &payloadView{frame: r.frame, Letter: l, Payload: contentOf(l.Message.Payload)}
 	v.Editable = isEditable(l.Message.Payload)
 	if v.Editable {
 		v.Draft = string(l.Message.Payload)
@@ -142,7 +142,7 @@ func (h *Handler) readPayload(ctx context.Context, r *request, l *dlq.Letter) (*
 	if err != nil {
 		return nil, err
 	}
-	v.review, v.Caution = review, review.BeforeEdit()
+	v.review, v.Caution, v.Seen = review, review.BeforeEdit(), versionOf(l, review)
 	edits, err := h.repair.Edits(ctx, h.pool, l.ID)
 	for _, e := range edits {
 		v.Edits = append(v.Edits, edition{By: e.By, At: r.Second(e.At), Before: contentOf(e.Before), Hidden: e.Encoded || e.Redacted})
@@ -190,7 +190,11 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 	if !bytes.Contains(l.Message.Payload, []byte("\r\n")) {
 		draft = strings.ReplaceAll(draft, "\r\n", "\n") // undo the browser's line ends
 	}
-	if l.State == dlq.Open && isEditable(l.Message.Payload) && r.value("seen") != versionOf(l) {
+	review, err := h.actions.ReviewLetters(ctx, h.pool, l.ID)
+	if err != nil {
+		return err
+	}
+	if l.State == dlq.Open && isEditable(l.Message.Payload) && r.value("seen") != versionOf(l, review) {
 		err := h.overtaken(ctx, subject{message: l.MessageID, consumer: l.ConsumerID}, "")
 		refusal, ok := errors.AsType[*problem](err)
 		if !ok {
@@ -198,18 +202,14 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 		}
 		return h.editAgain(ctx, r, l, draft, &problem{
 			Status: refusal.Status, Title: refusal.Title,
-			Text: "The message has failed again since you opened it. Compare your text with the current payload and error before you send it.",
+			Text: "Since you opened the message, it has failed again, or one of its calls was resolved. Compare your text with the current payload and error before you send it.",
 		})
 	}
-	review, err := h.actions.ReviewLetters(ctx, h.pool, l.ID)
-	if err != nil {
-		return err
-	}
 	// For an out-of-date page, a mistake in the draft does not matter: changeLetter refuses the edit.
-	if mistake := checkDraft(r, l.Message, draft, review.Edit(l.Message, []byte(draft))); mistake != "" && r.value("seen") == versionOf(l) {
+	if mistake := checkDraft(r, l.Message, draft, review.Edit(l.Message, []byte(draft))); mistake != "" && r.value("seen") == versionOf(l, review) {
 		return h.editAgain(ctx, r, l, draft, &problem{Status: http.StatusBadRequest, Title: "Nothing changed: check the payload", Text: mistake})
 	}
-	return h.changeLetter(ctx, r, l, func(db inboxstore.DB) error { return h.repair.Edit(ctx, db, l.ID, []byte(draft), r.Access.Name) })
+	return h.changeLetter(ctx, r, l, review, func(db inboxstore.DB) error { return h.repair.Edit(ctx, db, l.ID, []byte(draft), r.Access.Name) })
 }
 
 // editAgain shows the editor with a refused draft. That page also has the payload, so it records a look.

@@ -33,8 +33,15 @@ func invalid(text string) *problem {
 	return &problem{Status: http.StatusBadRequest, Title: "Nothing changed: the input is not valid", Text: text}
 }
 
-// checkConfirmed refuses a form that lacks the confirmation which its action needs.
+// checkConfirmed refuses a form that lacks the confirmation which its action needs, or that has shown other
+// warnings.
 func (r *request) checkConfirmed(c actions.Caution) error {
+	if c.Confirm && r.value("warned") != c.Version() {
+		return &problem{
+			Status: http.StatusConflict, Title: "Nothing changed: your page was out of date",
+			Text: strings.Join(c.Warnings, " ") + " Go back, reload the page, and confirm that you have checked this.",
+		}
+	}
 	if c.Confirm && r.value("confirm") == "" {
 		return &problem{
 			Status: http.StatusBadRequest, Title: "Nothing changed: the action needs a confirmation",

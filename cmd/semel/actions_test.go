@@ -70,7 +70,7 @@ func actionsOfBoth(correctedFile string) []twoWays {
 		return twoWays{
 			name, stageUnknownCall,
 			[]string{"calls resolve -consumer shipping a1 -yes -" + found, "dlq replay 1 -yes"},
-			[]form{{call, "decide-call", "Resolve", "found=" + found}},
+			[]form{{call, "decide-call", "Resolve", "confirm=1&found=" + found}},
 			[]string{"resolve_call: charge: " + found, "replay"},
 		}
 	}
@@ -153,8 +153,8 @@ func TestActions_EveryFormIsCompared(t *testing.T) {
 	t.Parallel()
 
 	compared := map[string]bool{"sign-out": true, "download": true} // the command has no such actions
-	// Both record a look at a provider's reason with actions.Store.LookAtErrorBody, and test that themselves.
-	compared["error-body"] = true
+	// Both record a look at a provider's reason or at a result with package actions, and test that themselves.
+	compared["error-body"], compared["call-response"] = true, true
 	for _, tt := range actionsOfBoth("") {
 		for _, f := range tt.forms {
 			compared[f.route] = true

@@ -26,8 +26,8 @@ func callsCommands() []command {
 		{name: "list", synopsis: " [flags]", summary: "List calls, newest first.", declare: callsList},
 		{name: "show", synopsis: " -consumer NAME MESSAGE [-step STEP] [flags]", summary: "Show the calls of one message, with their results.", declare: callsShow},
 		{
-			name: "resolve", synopsis: " (-consumer NAME MESSAGE... | -group GROUP) -done | -not-done | -retry -yes [flags]",
-			summary: "Resolve calls with an unknown outcome.", note: resolveNote + "\n\n" + asApplication, declare: callsResolve,
+			name: "resolve", synopsis: " (-consumer NAME MESSAGE... | -group GROUP) -done | -not-done | -retry | -not-from-provider -yes [flags]",
+			summary: "Resolve calls with an unknown outcome, or correct a decision.", note: resolveNote + "\n\n" + asApplication, declare: callsResolve,
 		},
 	}
 }
@@ -68,6 +68,9 @@ func callsList(c *invocation) runFunc {
 				return err
 			case *asJSON:
 				return output.JSON(c.stdout, callObjects(records))
+			case len(records) == 0 && f.Open:
+				fmt.Fprintln(c.stdout, "no open calls: -state all also lists the others")
+				return nil
 			case len(records) == 0:
 				fmt.Fprintln(c.stdout, "no calls")
 				return nil
@@ -222,6 +225,11 @@ func printCall(w io.Writer, r *callstore.Record, jsonPath string) {
 		fmt.Fprintf(w, "\nerror\n  %s\n", strings.ReplaceAll(display.Escape(r.Error), "\n", "\n    "))
 	}
 	printErrorBody(w, r, jsonPath+".error_body")
+	printResult(w, r, jsonPath+".result")
+}
+
+// printResult prints the result of a call. jsonPath locates it in the output of semel calls show -json.
+func printResult(w io.Writer, r *callstore.Record, jsonPath string) {
 	switch {
 	case r.Result == nil && (r.State != callstore.Done || r.Error != ""): // print nothing: the state says why there is no result
 	case r.Encoded:
@@ -231,7 +239,7 @@ func printCall(w io.Writer, r *callstore.Record, jsonPath string) {
 	case len(r.Result) == 0:
 		fmt.Fprint(w, "\nempty result\n")
 	default:
-		fmt.Fprintf(w, "\nresult, %d bytes\n%s", len(r.Result), output.Body(r.Result, jsonPath+".result"))
+		fmt.Fprintf(w, "\nresult, %d bytes\n%s", len(r.Result), output.Body(r.Result, jsonPath))
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
-	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
@@ -29,10 +28,18 @@ const resolveNote = `First ask the provider whether it executed the call.
   -retry     repeat the call under the same key: the provider deduplicates it,
              or a second execution is harmless
 
-You can resolve a call that has an unknown outcome and is not in progress, or one
-that is done without a result. While its message is an open dead letter, you can
-also replace a result that an operator has entered. The provider's own result is
-never replaced or erased. The message continues when its dead letter is replayed.
+The message continues when its dead letter is replayed. With -not-done or -retry,
+the provider may act twice. The preview warns of that, and -yes confirms it.
+
+To correct a decision or a result that an operator has given, resolve the call
+again. That works until Semel has acted on it: by sending the request again, by
+making a later call of the message, or by committing its handler. It is refused
+while the message is running.
+
+The provider's own result stands. If it did not come from the provider, but from
+a proxy for example, reject it with -not-from-provider while the message is an
+open dead letter. The preview shows it. The outcome then becomes unknown, and the
+result stays until another one is stored.
 
 FILE must be text: UTF-8 without control characters, except tab, CR and LF. A
 byte order mark and a final line break are dropped. With -exact, the handler gets
@@ -56,6 +63,7 @@ func callsResolve(c *invocation) runFunc {
 	done := c.flags.Bool("done", false, "the provider executed the call")
 	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
 	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
+	rejected := c.flags.Bool("not-from-provider", false, "the stored result did not come from the provider: make the outcome unknown")
 	file := c.flags.String("result", "", "with -done: the `file` that contains the result; - reads standard input")
 	exact := c.flags.Bool("exact", false, "with -result: take the file's bytes as they are, even if it is empty or not text")
 	by := c.byFlag()
@@ -64,7 +72,9 @@ func callsResolve(c *invocation) runFunc {
 		messages, byGroup := c.args, group.letters.Group != ""
 		r := callstore.Resolution{}
 		answers := 0
-		for answer, given := range map[callstore.Decision]bool{callstore.WasDone: *done, callstore.NotDone: *notDone, callstore.Retry: *retry} {
+		for answer, given := range map[callstore.Decision]bool{
+			callstore.WasDone: *done, callstore.NotDone: *notDone, callstore.Retry: *retry, callstore.NotFromProvider: *rejected,
+		} {
 			if given {
 				r.Decision = answer
 				answers++
@@ -76,7 +86,9 @@ func callsResolve(c *invocation) runFunc {
 		case !byGroup && (len(messages) == 0 || *consumer == ""):
 			return c.usage("%s needs -consumer and the ids of messages, or -group: see \"semel calls list\"", c.path)
 		case answers != 1:
-			return c.usage("give exactly one of -done, -not-done or -retry")
+			return c.usage("give exactly one of -done, -not-done, -retry or -not-from-provider")
+		case byGroup && *rejected:
+			return c.usage("-not-from-provider needs the ids of messages, because you must check each result")
 		case *file != "" && (!*done || len(messages) != 1):
 			return c.usage("-result is for one message, with -done")
 		case *exact && *file == "":
@@ -144,14 +156,9 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		if err != nil {
 			return err
 		}
-		// Prefer the calls that need a resolution. Without any, keep the others, so that the report can say why
-		// nothing changed.
-		open := slices.DeleteFunc(slices.Clone(records), func(r callstore.Record) bool { return isKnown(&r) })
-		if len(open) == 0 && r.Result != nil {
-			open = slices.DeleteFunc(slices.Clone(records), func(r callstore.Record) bool { return !r.IsReplaceable() })
-		}
-		if len(open) > 0 {
-			records = open
+		records, err = candidates(ctx, conn, store, records, r.Action())
+		if err != nil {
+			return err
 		}
 		records, err = ofOneMessage(c, records, message)
 		if err != nil {
@@ -175,6 +182,34 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	return err
 }
 
+// candidates loads the calls of a message, and returns those that the operator most likely means: the ones
+// that need a resolution, or else the ones for which the rules allow a. Without any it returns all, so that the
+// preview can say why nothing changes.
+func candidates(ctx context.Context, conn *pgx.Conn, store callstore.Store, listed []callstore.Record, a callstore.Action) ([]callstore.Record, error) {
+	var open, allowed, all []callstore.Record
+	for i := range listed {
+		loaded, err := store.Load(ctx, conn, listed[i].Ref)
+		if err != nil {
+			return nil, err
+		}
+		call := withoutBodies(loaded)
+		all = append(all, call)
+		if !isKnown(&call) && a.Decision != callstore.NotFromProvider {
+			open = append(open, call)
+		}
+		if callstore.Judge(call.Facts, a).Refusal == "" {
+			allowed = append(allowed, call)
+		}
+	}
+	switch {
+	case len(open) > 0:
+		return open, nil
+	case len(allowed) > 0:
+		return allowed, nil
+	}
+	return all, nil
+}
+
 // ofOneMessage returns the calls of the message that id names. A replayed mismatch has the same id as the first
 // message. If both have calls, only the UUID under which a message is claimed tells them apart.
 func ofOneMessage(c *invocation, records []callstore.Record, id string) ([]callstore.Record, error) {
@@ -194,29 +229,19 @@ func ofOneMessage(c *invocation, records []callstore.Record, id string) ([]calls
 }
 
 // resolveCalls previews the calls and, with -yes, resolves them. It returns the changed calls, also with an error.
+// The records must come from [callstore.Store.Load].
 func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store callstore.Store, confirmed *confirmation, r callstore.Resolution, records []callstore.Record) (resolved []callstore.Record, err error) {
-	p := proposal[chosenCall]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[chosenCall]string{}}
-	p.will, p.did, p.caution = "mark as done", "marked as done", actions.BeforeResolve(r.Decision)
-	switch r.Decision {
-	case callstore.WasDone:
-		if r.Result != nil {
-			p.will += fmt.Sprintf(", with the result %s of %s", quotedResult(r.Result), display.Count(len(r.Result), "byte"))
-		} else {
-			p.will += ", without a result"
-		}
-	case callstore.NotDone:
-		p.will, p.did = "mark as not done, to be repeated under a new key", "marked as not done"
-	case callstore.Retry:
-		p.will, p.did = "allow a retry under the same key", "marked for retry"
+	p, err := proposeResolution(ctx, c, conn, store, r, records)
+	if err != nil {
+		return nil, err
 	}
-	for i := range records {
-		p.chosen = append(p.chosen, chosenCall{&records[i]})
-	}
-	p.print = func() error { return printCalls(c.stdout, records) }
 	act := actions.NewStore(c.schema)
 	p.apply = func(id chosenCall) error {
-		// With Seen, the action leaves a call unchanged if it was sent again or resolved after this command read it.
-		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts), Done: id.State == callstore.Done, Epoch: id.Epoch})
+		if callstore.Judge(id.Facts, r.Action()).Refusal != "" { // the preview has not warned of this change
+			return actions.ErrUnchanged
+		}
+		r.Seen = id.Version() // leaves a call unchanged if it was sent again or resolved after this command read it
+		call, err := act.ResolveCall(ctx, conn, id.Ref, r)
 		if err == nil {
 			resolved = append(resolved, withoutBodies(call))
 		}
@@ -230,9 +255,13 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		if err != nil {
 			return "", err
 		}
-		p.why[id] = whyNotResolved(now)
-		if now.Attempts != id.Attempts && !isKnown(now) {
+		switch {
+		case now.Version() == id.Version():
+			p.why[id] = whyNotResolved(now, r.Action())
+		case now.Attempts != id.Attempts && !isKnown(now):
 			p.why[id] = "it has been resent in the meantime: look it up at the provider again"
+		default:
+			p.why[id] = "it has changed in the meantime" + decidedBy(now)
 		}
 		if confirmed.asJSON && now.UnderWay {
 			return now.State.String() + ", under way", nil // not callState's wording: scripts may compare this text
@@ -267,35 +296,11 @@ func isKnown(r *callstore.Record) bool {
 	return r.State == callstore.Failed || r.State == callstore.Ready || r.State == callstore.Done && r.Error == ""
 }
 
-// whyNotResolved explains from its current state why a call was not changed.
-func whyNotResolved(r *callstore.Record) string {
-	by := ""
-	if r.ResolvedBy != "" {
-		by = ", decided by " + r.ResolvedBy
-	}
-	end := actions.UnderWayUntil(r)
-	switch {
-	case r.UnderWay && !end.IsZero():
-		return "resolve it after " + output.Time(end)
-	case r.Unused && r.DoneByOperator:
-		return "an operator has resolved it as done: confirm that with -done alone, or correct it with -not-done"
-	case r.Unused:
-		return "it is known to be done, and keeps its result: confirm that with -done alone"
-	case r.State == callstore.Done && r.Error != "":
-		return "only -done can give it a result"
-	case actions.LacksResult(r):
-		return "it has no result, which -done with -result can add" + by
-	case r.State == callstore.Done && r.Entered:
-		return "-done with -result can replace its result, but only while its message is an open dead letter" + by
-	case r.State == callstore.Failed || r.State == callstore.Ready:
-		return "the call is repeated on the next attempt of its message" + by
-	}
-	return "there is nothing to resolve" + by
-}
-
 // printNextStep explains how the message of a resolved call continues.
 func printNextStep(w io.Writer, r *callstore.Record) {
 	switch {
+	case r.State == callstore.Unknown:
+		fmt.Fprintf(w, "%s now has a call with an unknown outcome: check with the provider, then resolve it\n", display.Escape(r.Message))
 	case r.LetterID == 0:
 		fmt.Fprintf(w, "%s has no dead letter: it continues with its next attempt, unless it was skipped or superseded\n", display.Escape(r.Message))
 	case r.LetterState == string(dlq.Open):

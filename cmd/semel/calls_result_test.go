@@ -31,6 +31,7 @@ func TestCallsResolve_ResultFile(t *testing.T) {
 		"captured\n":         `the result "captured" of 8 bytes`,
 		"\ufeffcaptured\r\n": `the result "captured" of 8 bytes`,
 		"a\tb\r\nc\n\n":      `the result "a\tb\r\nc\n" of 7 bytes`,
+		"captured \n":        "ends with white space",
 		"\xff\xfeo\x00k\x00": "is not UTF-8 text",
 		"o\x00k\x00":         "is not UTF-8 text",
 		"ok\x1b":             "is not UTF-8 text",
@@ -48,7 +49,7 @@ func TestCallsResolve_ResultFile(t *testing.T) {
 	require.Equal(t, "\\000ok\n", valueOf(t, s.db, storedResult))
 }
 
-// An operator's result can be replaced only while no handler can have read it for a commit.
+// An operator's result can be replaced while its message is dead or waiting, but not while a process has taken it.
 func TestCallsResolve_ReplacesAnEnteredResult(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -61,8 +62,11 @@ func TestCallsResolve_ReplacesAnEnteredResult(t *testing.T) {
 	require.Zero(t, resolveWith(t, s, "captured", "-yes").code)
 	mustRun(t, s.db, "dlq", "replay", "1", "-yes")
 
-	require.Contains(t, resolveWith(t, s, "declined", "-yes").stdout, "only while its message is an open dead letter")
-	require.Equal(t, "captured", valueOf(t, s.db, storedResult))
+	require.Contains(t, unwrapped(resolveWith(t, s, "declined", "-yes").stdout), "This replaces the decision of")
+	s.exec(t, `UPDATE inbox_messages SET lease_owner = gen_random_uuid(), ready_at = now() + interval '1 hour'`)
+
+	require.Contains(t, resolveWith(t, s, "refunded", "-yes").stdout, "its message is running at this moment")
+	require.Equal(t, "declined", valueOf(t, s.db, storedResult))
 }
 
 // An operator allows a retry, and the provider then responds. That response is the provider's, although the
@@ -141,18 +145,67 @@ func TestCallsResolve_NotDoneAfterADiscard(t *testing.T) {
 				}
 			}
 
-			retried := s.semel(t, "calls", "resolve", "-consumer", "shipping", "a1", "-retry", "-yes")
+			preview := s.semel(t, "calls", "resolve", "-consumer", "shipping", "a1", "-not-done")
 			r := s.semel(t, "calls", "resolve", "-consumer", "shipping", "a1", "-not-done", "-yes")
 
 			if tt.provider == "" {
-				require.Contains(t, retried.stdout, "or correct it with -not-done")
+				require.Contains(t, preview.stdout, "would mark as not done")
 				require.Contains(t, r.stdout, "1 of 1 marked as not done")
 				return
 			}
+			require.NotContains(t, preview.stdout, "would mark")
+			require.Contains(t, preview.stderr, "-yes would change nothing")
 			require.Equal(t, 1, r.code)
 			require.Contains(t, r.stdout, "it is known to be done")
 			mustRun(t, s.db, "dlq", "replay", "-reopen", "1", "-yes")
 			require.Equal(t, "done", valueOf(t, s.db, `SELECT call_state_name(state) FROM calls`))
 		})
 	}
+}
+
+// A proxy has answered a call. The preview shows that result, and -yes makes the outcome unknown without
+// erasing it. The provider's result cannot be rejected while its message is queued.
+func TestCallsResolve_NotFromProvider(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	stageUnknownCall(t, s)
+	s.exec(t, `UPDATE calls SET state = 2, error = NULL, result = '<html>gateway'`)
+	resolve := func(args ...string) result {
+		return s.semel(t, append([]string{"calls", "resolve", "-consumer", "shipping", "a1"}, args...)...)
+	}
+	require.Contains(t, resolve("-not-done").stdout, "use -not-from-provider")
+
+	preview := resolve("-not-from-provider").stdout
+	require.Contains(t, preview, "<html>gateway")
+	require.Contains(t, preview, "-yes confirms it")
+	require.Contains(t, resolve("-not-from-provider", "-yes").stdout, "now has a call with an unknown outcome")
+	require.Equal(t, "unknown <html>gateway", valueOf(t, s.db, `SELECT call_state_name(state) || ' ' || encode(result, 'escape') FROM calls`))
+
+	s.exec(t, `UPDATE calls SET state = 2, error = NULL`)
+	mustRun(t, s.db, "dlq", "replay", "1", "-yes")
+	require.Contains(t, resolve("-not-from-provider", "-yes").stdout, "only while its message is an open dead letter")
+}
+
+// An operator has allowed a call to be sent again. Each command that would run its message says that the
+// provider may act twice, and that -yes confirms it.
+func TestReplay_WarnsOfASecondRequest(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	stageUnknownCall(t, s)
+	payload := filepath.Join(t.TempDir(), "payload")
+	require.NoError(t, os.WriteFile(payload, []byte(`{}`), 0o600))
+	mustRun(t, s.db, "calls", "resolve", "-consumer", "shipping", "a1", "-retry", "-yes")
+	requireWarning := func(args ...string) {
+		preview := unwrapped(s.semel(t, args...).stdout)
+		require.Contains(t, preview, "it may act twice", args)
+		require.Contains(t, preview, "-yes confirms it", args)
+	}
+
+	requireWarning("dlq", "replay", "1")
+	requireWarning("dlq", "replay", "-consumer", "shipping")
+	requireWarning("dlq", "edit", "1", "-payload", payload)
+	mustRun(t, s.db, "dlq", "discard", "1", "-yes")
+	requireWarning("dlq", "replay", "-reopen", "1")
 }

@@ -87,7 +87,8 @@ func TestCalls_ListAndShow(t *testing.T) {
 	services.Slow(t)
 
 	db := pgtest.New(t)
-	require.Equal(t, "no calls\n", mustRun(t, db, "calls", "list"))
+	require.Equal(t, "no open calls: -state all also lists the others\n", mustRun(t, db, "calls", "list"))
+	require.Equal(t, "no calls\n", mustRun(t, db, "calls", "list", "-state", "all"))
 	ledger(t, db)
 
 	for name, args := range map[string][]string{
@@ -153,10 +154,10 @@ func TestCalls_Resolve(t *testing.T) {
 	require.Zero(t, r.code, r.stderr)
 	requireGolden(t, "calls_resolve.json", r.stdout)
 
-	// Calls that have a known outcome or are in progress stay unchanged.
-	r = resolve("evt_1", "evt_2", "evt_4", "evt_5", "0193c000-0000-7000-8000-000000000001", "-done", "-yes")
+	// Calls that are done or in progress stay unchanged.
+	r = resolve("evt_1", "evt_5", "0193c000-0000-7000-8000-000000000001", "-done", "-yes")
 	require.Equal(t, 1, r.code)
-	require.Contains(t, r.stderr, "5 of 5 calls were not changed")
+	require.Contains(t, r.stderr, "3 of 3 calls were not changed")
 	requireGolden(t, "calls_resolve_refused.txt", r.stdout)
 }
 
@@ -178,7 +179,7 @@ func TestCalls_ResolveAddsTheResult(t *testing.T) {
 	require.Contains(t, mustRun(t, db, "calls", "show", "-consumer", "billing", "evt_1"), `"number":8`)
 }
 
-// Of two conflicting concurrent resolutions, exactly one succeeds.
+// Two operators give the same answer at the same time, and exactly one of them changes the call.
 func TestCalls_ResolveTwice(t *testing.T) {
 	t.Parallel()
 
@@ -186,7 +187,7 @@ func TestCalls_ResolveTwice(t *testing.T) {
 	ledger(t, db)
 	var deciding sync.WaitGroup
 	var codes [2]int
-	for i, decision := range []string{"-done", "-not-done"} {
+	for i, decision := range []string{"-not-done", "-not-done"} {
 		deciding.Go(func() {
 			codes[i] = semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_1", decision, "-yes", "-schema", db.Schema).code
 		})

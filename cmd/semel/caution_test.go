@@ -48,6 +48,7 @@ func risks() []risk {
 		{name: "DoneCall", actions: []string{"DiscardJob", "RemoveGroup"}, change: doneCall, warning: made, confirm: true},
 		{name: "OpenCall", actions: []string{"Replay", "ReplayJob"}, change: openCall, warning: `Resolve the call "<b>charge" first`},
 		{name: "OpenCall", actions: []string{"Edit"}, change: openCall, warning: "with the old payload", confirm: true},
+		{name: "ResentCall", actions: []string{"Replay", "Edit", "ReplayJob"}, change: call + `3 FROM inbox_messages; UPDATE calls SET resolved_by = 'ben'`, warning: "it acts twice", confirm: true},
 		{name: "Redacted", actions: []string{"Discard"}, change: `UPDATE dead_letters SET payload = NULL, redacted_at = now()`, warning: "cannot be reopened"},
 		{name: "NotJSON", actions: []string{"Edit"}, payload: "{7", warning: "not valid JSON", confirm: true},
 		{name: "TooDeep", actions: []string{"Edit"}, payload: strings.Repeat("[", 10_001) + strings.Repeat("]", 10_001), warning: "nested too deeply", confirm: true},
@@ -55,7 +56,7 @@ func risks() []risk {
 		{name: "Always", actions: []string{"RemoveTimer"}, warning: "id stays in use"},
 		{name: "Always", actions: []string{"RetryEvent"}, warning: "out of order"},
 		{name: "Always", actions: []string{"DiscardEvent"}, warning: "cannot be undone"},
-		{name: "Always", actions: []string{"CallNotDone", "CallRetry"}, warning: "twice"},
+		{name: "Always", actions: []string{"CallNotDone", "CallRetry"}, warning: "twice", confirm: true},
 		{name: "Always", actions: []string{"RunGroupNow"}, warning: "counts as an attempt"},
 	}
 }
@@ -141,7 +142,8 @@ func (b *browser) shownCaution(t *testing.T, forms []form, withGroup func(string
 	if c.Confirm && last.route == "edit" { // the editor returns, and now also warns of the new payload
 		_, markup, _ = b.fill(t, last)
 	}
-	require.Equal(t, c.Confirm, strings.Contains(markup, `name="confirm"`))
+	hasAnswers := answerLabel.MatchString(markup) // the answers share one box, which only some of them need
+	require.Equal(t, c.Confirm || hasAnswers, strings.Contains(markup, `name="confirm"`))
 	for _, label := range answerLabel.FindAllStringSubmatch(markup, -1) {
 		if label[1] != values.Get("found") {
 			markup = strings.Replace(markup, label[0], "", 1)

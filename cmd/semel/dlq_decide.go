@@ -236,8 +236,10 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 			o.PutText("why", why)
 			p.skipped = append(p.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
 		}
+		var review actions.Review
 		if caution != nil && len(changing) > 0 {
-			review, err := actions.NewStore(c.schema).ReviewLetters(ctx, conn, changing...)
+			var err error
+			review, err = actions.NewStore(c.schema).ReviewLetters(ctx, conn, changing...)
 			if err != nil {
 				return err
 			}
@@ -245,9 +247,10 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 		}
 		p.noun, p.chosen, p.why = "dead letters", ids, map[int64]string{}
 		p.print = func() error { return printLetters(c.stdout, letters) }
-		// AsSeen makes the action fail if the letter has changed since applyToLetter loaded it.
+		// AsReviewed makes the action fail if the letter has changed since applyToLetter loaded it, or if a
+		// decision on one of its calls has changed since the warnings were chosen.
 		asSeen := func(db inboxstore.DB, l *dlq.Letter) error {
-			return action(actions.NewStore(c.schema).AsSeen(db, l), l)
+			return action(actions.NewStore(c.schema).AsReviewed(db, l, review), l)
 		}
 		p.apply = func(id int64) (err error) {
 			p.why[id], err = applyToLetter(ctx, conn, store, id, asSeen)

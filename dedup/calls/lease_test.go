@@ -242,8 +242,8 @@ func TestLease_LateSuccessConfirmsTheOperator(t *testing.T) {
 
 			call, err := b.store().Load(t.Context(), b.Pool, b.ref())
 			require.NoError(t, err)
-			require.Equal(t, answer != nil, call.DoneByOperator)
-			require.True(t, call.Entered, "the result can still be replaced")
+			require.Equal(t, answer != nil, call.Facts.DoneByOperator)
+			require.True(t, call.Facts.Entered, "the result can still be replaced")
 		})
 	}
 }

@@ -182,3 +182,44 @@ func TestDo_OutageWithKeys(t *testing.T) {
 		})
 	}
 }
+
+// An operator rejects the response to a call. The ledger repeats the call under its key only if that key was
+// sent, and the provider still knows it.
+func TestDo_AfterARejectedResponse(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name              string
+		sendsKey, repeats bool
+		age               time.Duration
+	}{
+		{name: "KeyIsKnown", sendsKey: true, repeats: true},
+		{name: "KeyHasExpired", sendsKey: true, age: 48 * time.Hour},
+		{name: "KeyWasNotSent"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			options := calls.Stripe()
+			options.KeyInBody = tt.sendsKey // the bank's requests have no header with the key
+			_, err := b.doWith(t, newBank(t, false, false).sends("POST /ok"), options)
+			require.NoError(t, err)
+			b.age(t, tt.age)
+			b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, fingerprint, reason) SELECT consumer_id, message_id, 1, 'permanent' FROM calls`)
+			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.NotFromProvider}), 1)
+
+			_, err = b.do(t, options)
+
+			if tt.repeats {
+				require.NoError(t, err)
+				require.Len(t, b.provider.requests(), 1)
+				require.Equal(t, 1, b.row(t).Generation)
+				return
+			}
+			require.ErrorIs(t, err, handler.ErrCallUnknown)
+			require.Empty(t, b.provider.requests())
+		})
+	}
+}

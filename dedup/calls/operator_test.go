@@ -122,17 +122,20 @@ func TestResolve_RetryIsForOneCall(t *testing.T) {
 	require.Len(t, b.provider.requests(), 3)
 }
 
+// Eight operators decide on the version that they have all seen, and only one of them succeeds.
 func TestResolve_Concurrent(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.unknown(t)
+	seen, err := b.store().Load(t.Context(), b.Pool, b.ref())
+	require.NoError(t, err)
 	var deciding sync.WaitGroup
 	changed := make([]int, 8)
 	for i := range changed {
 		deciding.Go(func() {
 			d := []callstore.Decision{callstore.WasDone, callstore.NotDone, callstore.Retry}[i%3]
-			refs, err := b.store().Resolve(context.Background(), b.Pool, callstore.Resolution{Decision: d}, b.ref())
+			refs, err := b.store().Resolve(context.Background(), b.Pool, callstore.Resolution{Decision: d, Seen: seen.Version()}, b.ref())
 			if err != nil {
 				t.Error(err)
 			}
@@ -172,8 +175,8 @@ func TestResolve_EligibleStates(t *testing.T) {
 			b.provider.fails = []error{tt.make(b)}
 			_, _ = b.do(t, calls.Options{KeyTTL: hour})
 			b.age(t, tt.age)
-			for _, d := range []callstore.Decision{callstore.NotDone, callstore.WasDone, callstore.Retry} {
-				require.Equal(t, tt.want && d == callstore.NotDone, len(b.resolve(t, callstore.Resolution{Decision: d})) == 1, d)
+			for _, d := range []callstore.Decision{callstore.NotDone, callstore.Retry, callstore.WasDone} {
+				require.Equal(t, tt.want, len(b.resolve(t, callstore.Resolution{Decision: d})) == 1, d)
 			}
 		})
 	}
@@ -203,7 +206,7 @@ func TestResolve_ResultAfterwards(t *testing.T) {
 }
 
 // An operator resolves a call as done, and leaves out the result that the handler needs. The result can be
-// added later, but not replaced.
+// added once the message is a dead letter, and no process can be using the empty one.
 func TestResolve_ResultLeftOut(t *testing.T) {
 	t.Parallel()
 
@@ -218,10 +221,11 @@ func TestResolve_ResultLeftOut(t *testing.T) {
 			b.age(t, hour)
 			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: leftOut}), 1)
 
+			added := callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 7")}
+			require.Empty(t, b.resolve(t, added))
+			b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, fingerprint, reason) SELECT consumer_id, message_id, 1, 'permanent' FROM calls`)
 			require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone}))
-			require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.NotDone}))
-			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 7")}), 1)
-			require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 8")}))
+			require.Len(t, b.resolve(t, added), 1)
 
 			result, err := b.do(t, calls.Options{KeyTTL: calls.NoKeys})
 			require.NoError(t, err)
@@ -239,7 +243,7 @@ func TestResolve_InvalidResolution(t *testing.T) {
 		r    callstore.Resolution
 		want string
 	}{
-		{callstore.Resolution{}, "unknown decision \"\": use done, not-done or retry"},
+		{callstore.Resolution{}, "unknown decision \"\": use done, not-done, retry or not-from-provider"},
 		{callstore.Resolution{Decision: callstore.Retry, Result: []byte("x")}, "a result is only for a call that was done"},
 		{callstore.Resolution{Decision: callstore.WasDone, Result: make([]byte, 1<<20+1)}, "the result has 1048577 bytes"},
 		{callstore.Resolution{Decision: callstore.WasDone, By: strings.Repeat("x", 256)}, "operator name must be"},

@@ -176,7 +176,7 @@ func (l *Ledger) finish(ctx context.Context, t *try, s stored) (written bool, er
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
 	err = l.pool.QueryRow(bounded, l.sql("finish"), t.consumerID, t.call.MessageID, t.call.Step, t.call.Generation,
-		s.result, s.codec, s.lost, t.owner, t.epoch).Scan(t.server.Targets()...)
+		s.result, s.codec, s.lost, t.owner, t.epoch, t.lackedKey()).Scan(t.server.Targets()...)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return false, nil

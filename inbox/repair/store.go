@@ -36,6 +36,9 @@ func (s Store) WithCodec(codec handler.Codec) Store {
 // that blocks its key keeps its place, and any other goes to the end of its key. If the message is queued
 // already, Replay does nothing. The audit records by as the operator's name.
 //
+// Unlike the command, Replay shows no warning. If an operator has resolved a call of the message as not done,
+// or has allowed its retry, the message sends that request again.
+//
 // The error wraps inbox.ErrNoDeadLetter or inbox.ErrRedacted if the dead letter cannot be replayed.
 func (s Store) Replay(ctx context.Context, db DB, id int64, by string) error {
 	return inboxstore.New(s.schema).Replay(ctx, db, id, by)

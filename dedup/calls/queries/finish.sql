@@ -4,6 +4,7 @@
 -- generation: no row is updated then. The current owner ($8, epoch $9) is
 -- exempt, because it may have asked the provider before storing a new
 -- generation.
+-- $10 says that the request lacked its key. That forbids a repeat if an operator rejects the result.
 -- If the message has ended meanwhile, the call is unused: see states/unused.sql.
 -- The columns are the last two of take.sql.
 -- Locks: the row. Index: calls_pkey, processed_messages_pkey.
@@ -13,6 +14,7 @@ SET state = CASE WHEN m.ended THEN 4 ELSE 2 END, -- unknown, done
     result_codec = $6::text,
     error = CASE WHEN m.ended THEN /* states/unused_error.sql */ || coalesce($7::text, '') ELSE $7::text END,
     deadline = CASE WHEN m.ended THEN least(c.deadline, clock_timestamp()) ELSE c.deadline END,
+    sent_first_at = CASE WHEN NOT $10::bool THEN c.sent_first_at END,
     error_body_at = NULL,
     error_body = NULL,
     error_body_codec = NULL,

@@ -3,7 +3,7 @@ package actions
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,30 +15,19 @@ import (
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
-// ResolveCall records the operator's answer for a call to a provider whose outcome is unknown, and returns
-// the call. It does not replay the message. It returns [ErrUnchanged] for a call that [callstore.Store.Resolve]
-// skips, or that has changed since the operator saw it: see [Seen].
-func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref callstore.Ref, r callstore.Resolution, seen *Seen) (call *callstore.Record, err error) {
+// ResolveCall records the operator's decision on a call to a provider, and returns the call. It does not replay
+// the message. It returns [ErrUnchanged] for a call that [callstore.Store.Resolve] skips.
+func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref callstore.Ref, r callstore.Resolution) (call *callstore.Record, err error) {
 	d := audit.Decision{
 		Action: audit.ResolveCall, By: r.By, ConsumerID: ref.ConsumerID, MessageID: ref.MessageID,
 		Detail: ref.Step + ": " + string(r.Decision),
 	}
 	err = s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
-		// After a further attempt, the operator has not checked the outcome of the latest request.
-		if seen != nil {
-			locked, err := tx.Exec(ctx, s.sql("lock_call"), ref.ConsumerID, ref.MessageID, ref.Step, seen.Attempts, seen.Done, seen.Epoch)
-			if err != nil {
-				return false, fmt.Errorf("lock call %.64q of message %s: %w", ref.Step, ref.MessageID, err)
-			}
-			if locked.RowsAffected() == 0 {
-				return false, nil
-			}
-		}
 		changed, err := s.calls.Resolve(ctx, tx, r, ref)
 		if err != nil || len(changed) == 0 {
 			return false, err
 		}
-		call, err = s.calls.Load(ctx, tx, ref)
+		call, err = s.calls.WithCodec(nil).Load(ctx, tx, ref)
 		if err != nil {
 			return false, err
 		}
@@ -51,10 +40,25 @@ func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref callstore.
 	return call, nil
 }
 
-// LacksResult reports whether an operator can still give a done call its result. The record must come from
-// [callstore.Store.Load], because a list omits results.
-func LacksResult(call *callstore.Record) bool {
-	return call.State == callstore.Done && (call.Error != "" || len(call.Result) == 0)
+// BeforeResolve returns the caution for a decision of [Store.ResolveCall] on these calls, which must come
+// from [callstore.Store.Load].
+func BeforeResolve(a callstore.Action, calls ...*callstore.Record) (c Caution) {
+	add := func(text string) {
+		if !slices.Contains(c.Warnings, text) {
+			c.Warnings, c.Confirm = append(c.Warnings, text), true
+		}
+	}
+	for _, call := range calls {
+		switch verdict := callstore.Judge(call.Facts, a); {
+		case verdict.MayActTwice && a.Decision == callstore.NotDone:
+			add("If the provider did carry out the call, it acts twice.")
+		case verdict.MayActTwice:
+			add("If the provider does not recognise the key, it may act twice.")
+		case verdict.Change.State == callstore.Unknown:
+			add("Reject a response only if the provider did not send it. The outcome of the call becomes unknown, and the provider may still have carried it out.")
+		}
+	}
+	return c
 }
 
 // UnderWayUntil returns the time by which a call in progress must have ended. It ignores times in the far

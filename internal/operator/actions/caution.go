@@ -8,7 +8,6 @@ import (
 
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/outboxstore"
-	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // Caution has the facts that an operator must read before an action. The command and the console only show
@@ -28,17 +27,6 @@ func (c Caution) Version() string {
 }
 
 func warning(text string) Caution { return Caution{Warnings: []string{text}} }
-
-// BeforeResolve returns the caution for an answer of [Store.ResolveCall].
-func BeforeResolve(answer callstore.Decision) Caution {
-	switch answer {
-	case callstore.NotDone:
-		return warning("If the provider did carry out the call, it acts twice.")
-	case callstore.Retry:
-		return warning("If the provider does not recognise the key, it may act twice.")
-	}
-	return Caution{}
-}
 
 // BeforeRetryEvents returns the caution for [Store.RetryEvent]. The database does not know the relay's
 // policy, and the later events may be deleted, so the warning can only name the condition.

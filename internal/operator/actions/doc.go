@@ -11,7 +11,7 @@
 //
 //   - Replay, discard or reopen one: [inboxstore.Store.Replay], [inboxstore.Store.Discard] and
 //     [inboxstore.Store.Reopen]. A trigger of the table records them. To refuse a letter that has changed
-//     since the operator saw it, pass them the database that [Store.AsSeen] returns.
+//     since the operator saw it, pass them the database that [Store.AsReviewed] returns.
 //   - Discard one with a note: [Store.Discard].
 //   - Edit one: [dlqjobs.Store.Edit].
 //   - Assign one: [Store.Assign].
@@ -30,6 +30,7 @@
 // # Calls and events
 //
 //   - Resolve a call: [Store.ResolveCall]. The console then calls [Store.ReplayAfterCall].
+//     [callstore.Judge] has the rules for these decisions.
 //   - Retry or discard an event: [Store.RetryEvent] and [Store.DiscardEvent].
 //   - Move the outbox to another destination: [Store.MoveOutbox]. Only the command offers that.
 //

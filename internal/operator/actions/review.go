@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
@@ -15,7 +14,6 @@ import (
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
-	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -33,9 +31,13 @@ type Review struct {
 	messages []reviewed
 	total    int64 // also counts the messages that were not read
 	isJob    bool  // the messages are chosen by a filter, so the operator has not seen each of them
+
+	// hasReadCalls is false if the database role may not read the ledger.
+	hasReadCalls bool
 }
 
 type reviewed struct {
+	letter     int64 // 0 for a stored message
 	consumer   string
 	consumerID int32
 	claimedAs  [16]byte // the id under which the message makes its calls
@@ -47,15 +49,13 @@ type reviewed struct {
 	// unordered is set for a dead letter without a key, although its consumer keeps the order of each key.
 	unordered bool
 
-	// done and unknown have the steps of the calls that the provider has, or may have, carried out.
-	// unresolved has the unknown ones for which no operator has allowed a retry.
-	done, unknown, unresolved []string
+	reviewedCalls
 }
 
 // ReviewLetters reviews the dead letters with these ids.
 func (s Store) ReviewLetters(ctx context.Context, db inboxstore.DB, ids ...int64) (Review, error) {
 	messages, err := pgscan.All(ctx, db, func(row pgx.CollectableRow) (m reviewed, err error) {
-		err = row.Scan(&m.consumer, &m.consumerID, &m.claimedAs, &m.timer, &m.reason, &m.redacted, &m.unordered)
+		err = row.Scan(&m.letter, &m.consumer, &m.consumerID, &m.claimedAs, &m.timer, &m.reason, &m.redacted, &m.unordered)
 		return m, err
 	}, s.sql("review_letters"), ids, producers.Timer)
 	if err != nil {
@@ -103,37 +103,8 @@ func (s Store) ReviewRemoval(ctx context.Context, db inboxstore.DB, removal *dlq
 	return s.withCalls(ctx, db, r)
 }
 
-// withCalls adds their calls to the messages of r.
-func (s Store) withCalls(ctx context.Context, db inboxstore.DB, r Review) (Review, error) {
-	consumers, ids := make([]int32, len(r.messages)), make([]string, len(r.messages))
-	for i := range r.messages {
-		consumers[i], ids[i] = r.messages[i].consumerID, uuid.UUID(r.messages[i].claimedAs).String()
-	}
-	var (
-		number         int
-		step           string
-		isDone, isOpen bool
-	)
-	err := pgscan.Each(ctx, db, []any{&number, &step, &isDone, &isOpen}, func() {
-		switch m := &r.messages[number-1]; {
-		case isDone:
-			m.done = append(m.done, step)
-		case isOpen:
-			m.unknown, m.unresolved = append(m.unknown, step), append(m.unresolved, step)
-		default:
-			m.unknown = append(m.unknown, step)
-		}
-	}, s.sql("review_calls"), consumers, ids)
-
-	// If a program makes no calls, its role may lack the privilege to read them.
-	if err != nil && !sqlstate.IsMisinstalled(err) {
-		return Review{}, fmt.Errorf("review calls: %w", err)
-	}
-	return r, nil
-}
-
 // BeforeResumeJob returns the warnings for the open letters that match a job's filter. The operator has
-// confirmed the job at its start.
+// confirmed the job at its start, so only a call that may take effect twice needs another confirmation.
 func (s Store) BeforeResumeJob(ctx context.Context, db inboxstore.DB, job *dlqjobs.Job) (Caution, error) {
 	caution, ok := map[dlqjobs.Action]func(Review) Caution{dlqjobs.Replay: Review.Replay, dlqjobs.Discard: Review.Drop}[job.Action]
 	if !ok {
@@ -144,19 +115,20 @@ func (s Store) BeforeResumeJob(ctx context.Context, db inboxstore.DB, job *dlqjo
 		return Caution{}, err
 	}
 	r, err := s.ReviewSelection(ctx, db, sel)
-	return Caution{Warnings: caution(r).Warnings}, err
+	return Caution{Warnings: caution(r).Warnings, Confirm: job.Action == dlqjobs.Replay && len(r.resends()) > 0}, err
 }
 
 // Replay returns the caution for a replay or a reopening.
 func (r Review) Replay() Caution {
-	repeats := r.collect(repeatWarning)
+	// A message that was not checked may repeat a call too.
+	repeats := slices.Concat(r.collect(repeatWarning), r.resends(), r.limit())
 	unresolved := r.collect(func(m *reviewed) []string {
 		if m.reason != dlq.CallUnknown {
 			return nil // the next attempt repeats the call under its key
 		}
 		return forCalls("Resolve the call %.64q first. Until then a replay fails again.", m.unresolved)
 	})
-	return Caution{Warnings: slices.Concat(repeats, unresolved, r.collect(orderWarning), r.limit()), Confirm: len(repeats) > 0}
+	return Caution{Warnings: slices.Concat(repeats, unresolved, r.collect(orderWarning)), Confirm: len(repeats) > 0}
 }
 
 // Edit returns the caution for replacing the payload of original, and replaying it. An edited message keeps

@@ -3,12 +3,15 @@ package actions
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/deadletters"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -20,28 +23,32 @@ import (
 // shown. So this file wraps the database that they receive, and the wrapper's transaction makes the
 // comparison.
 
-// Seen is the version of a call or an event that a view showed to the operator. An action with
+// Seen is the version of an event that a view showed to the operator. An action with
 // a Seen returns [ErrUnchanged] for any other version. With nil, it applies to the current one.
 type Seen struct {
 	Attempts int64
-
-	// Done is set for a call that was shown as done, so that the operator is only adding or replacing its
-	// result. Epoch tells one result from the next, and from none.
-	Done  bool
-	Epoch int64
 }
 
 // AsSeen returns the database for a replay, discard, reopening or edit of this letter. That action
 // fails with [inbox.ErrNoDeadLetter] if the letter's state or attempts have changed.
 func (s Store) AsSeen(db inboxstore.DB, letter *dlq.Letter) inboxstore.DB {
-	return letterDB{DB: db, lock: s.sql("lock_letter"), seen: letter}
+	return s.AsReviewed(db, letter, Review{})
+}
+
+// AsReviewed is [Store.AsSeen] for an action whose warnings come from r. The action also fails if a decision on
+// a call of the letter's message has changed since that review.
+func (s Store) AsReviewed(db inboxstore.DB, letter *dlq.Letter, r Review) inboxstore.DB {
+	guard := letterGuard{sql: s.sql, seen: letter}
+	if i := slices.IndexFunc(r.messages, func(m reviewed) bool { return m.letter == letter.ID }); i >= 0 && r.hasReadCalls {
+		guard.message = &r.messages[i]
+	}
+	return letterDB{DB: db, guard: guard}
 }
 
 // letterDB wraps each transaction that it begins in a [letterTx].
 type letterDB struct {
 	inboxstore.DB
-	lock string
-	seen *dlq.Letter
+	guard letterGuard
 }
 
 func (db letterDB) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
@@ -49,21 +56,34 @@ func (db letterDB) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, 
 	if err != nil {
 		return nil, err
 	}
-	return letterTx{Tx: tx, lock: db.lock, seen: db.seen}, nil
+	return letterTx{Tx: tx, letterGuard: db.guard}, nil
 }
 
 // letterTx is a transaction that knows the dead letter as the operator saw it. When the action is about to
 // lock the letter, it calls QueueGuard: see [control.LetterGuard].
 type letterTx struct {
 	pgx.Tx
-	lock string // the statement that locks the letter, and returns no row if it differs from seen
-	seen *dlq.Letter
+	letterGuard
 }
 
 var _ control.LetterGuard = letterTx{}
 
-func (tx letterTx) QueueGuard(b *pgx.Batch) *pgx.QueuedQuery {
-	return b.Queue(tx.lock, tx.seen.ID, string(tx.seen.State), tx.seen.Attempts)
+// letterGuard compares a dead letter, and the calls of its message, with what the operator saw.
+type letterGuard struct {
+	sql     sqlfiles.Set
+	seen    *dlq.Letter
+	message *reviewed // nil if the calls are not compared
+}
+
+func (g letterGuard) QueueGuard(b *pgx.Batch) *pgx.QueuedQuery {
+	lock := b.Queue(g.sql("lock_letter"), g.seen.ID, string(g.seen.State), g.seen.Attempts)
+	if g.message == nil {
+		return lock
+	}
+	lock.Exec(deadletters.ChangesAll([]deadletters.Letter{{ID: g.seen.ID}}))
+
+	// A statement of its own sees a decision that has committed during the wait for the lock.
+	return b.Queue(g.sql("same_decisions"), g.message.consumerID, g.message.claimedAs, g.message.decisions)
 }
 
 // ResumeJob is [dlqjobs.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged] if the job

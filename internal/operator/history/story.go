@@ -118,7 +118,7 @@ func (s Step) place() time.Time {
 }
 
 // CallDecision returns the step of the call that a decision has resolved, and the operator's answer: done,
-// not-done or retry. Both are empty for any other step.
+// not-done, retry or not-from-provider. Both are empty for any other step.
 func (s Step) CallDecision() (call, answer string) {
 	i := strings.LastIndex(s.Note, ": ")
 	if s.Kind != Decision || s.Detail != "resolve_call" || i < 0 {
@@ -178,6 +178,9 @@ type Call struct {
 
 	// Unused is set if the call was done, and is unknown only because its message ended without its effect.
 	Unused bool
+
+	// isConfirmed is set if an operator has resolved the call, but it is the provider that says it is done.
+	isConfirmed bool
 
 	CreatedAt, UpdatedAt time.Time
 }

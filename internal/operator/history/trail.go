@@ -202,7 +202,7 @@ func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
 func (f *finder) readCalls(ctx context.Context, trails []*trail) error {
 	var c Call
 	var id string
-	targets := []any{&c.Step, &c.State, &c.IdempotencyKey, &c.Error, &c.ResolvedBy, &c.Attempts, &c.Generation, utc{&c.CreatedAt}, utc{&c.UpdatedAt}, &id, &c.Unused}
+	targets := []any{&c.Step, &c.State, &c.IdempotencyKey, &c.Error, &c.ResolvedBy, &c.Attempts, &c.Generation, utc{&c.CreatedAt}, utc{&c.UpdatedAt}, &id, &c.Unused, &c.isConfirmed}
 	return f.eachOfTrails(ctx, trails, f.sql("calls"), "calls", targets, func(t *trail) {
 		t.learn(label{id: id})
 		c.ConsumerID, c.MessageID = t.consumerID, uuid.MustParse(t.claimedAs)
@@ -256,7 +256,7 @@ func (t *trail) addHandling() {
 func (t *trail) noteDecidedCalls() {
 	for i := range t.Calls {
 		c := &t.Calls[i]
-		c.Decided = slices.ContainsFunc(t.Steps, func(s Step) bool {
+		c.Decided = !c.isConfirmed && slices.ContainsFunc(t.Steps, func(s Step) bool {
 			step, answer := s.CallDecision()
 			return answer != "" && step == c.Step && !s.At.Before(c.UpdatedAt)
 		})

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
@@ -73,13 +72,6 @@ type Record struct {
 	// Epoch rises with each new owner and each decision.
 	Epoch int64
 
-	// Entered reports that the call is or was [Done] with an operator's result, which may be none.
-	Entered bool
-
-	// DoneByOperator reports that the call is or was [Done] only because an operator has said so. It is false
-	// if the provider has confirmed the call, even if an operator has entered the result.
-	DoneByOperator bool
-
 	// Unused reports that the call was done, and is [Unknown] only because its message ended without its effect.
 	Unused bool
 
@@ -94,13 +86,20 @@ type Record struct {
 	Result  []byte
 	Encoded bool
 	KeyID   string
+
+	// Facts is for [Judge]. [Store.List] omits it, and the fields below.
+	Facts Facts
+
+	ownError  string // Error without the mark of an unused call
+	decisions int64  // changes with each decision on a call of the message
+
+	// These report which rows the message has besides its dead letter.
+	hasRecord, hasInboxRow bool
 }
 
-// IsReplaceable reports whether an operator can replace the call's result. That result must be from an
-// operator too, and the message must be an open dead letter, so that no handler has committed it.
-func (r *Record) IsReplaceable() bool {
-	return r.State == Done && r.Entered && r.LetterState == string(dlq.Open)
-}
+// Version changes when the call is sent again, and with each decision on a call of its message. The record
+// must come from [Store.Load].
+func (r *Record) Version() string { return fmt.Sprintf("%s.%d.%d", r.State, r.Attempts, r.decisions) }
 
 // Filter selects the calls to list. The zero value matches all calls.
 type Filter struct {
@@ -155,7 +154,7 @@ func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Record, error) 
 // none, and [handler.ErrCodec] when the store has a codec that cannot decode the
 // result.
 func (s Store) Load(ctx context.Context, q Querier, ref Ref) (*Record, error) {
-	r, err := pgscan.One(ctx, q, decodeRecord, s.sql("load"), ref.ConsumerID, ref.MessageID, ref.Step)
+	r, err := pgscan.One(ctx, q, decodeWithFacts, s.sql("load"), ref.ConsumerID, ref.MessageID, ref.Step)
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = ErrNotFound
 	}
@@ -198,18 +197,38 @@ func (s Store) CountUnknown(ctx context.Context, q Querier) (n int64, err error)
 }
 
 func decodeRecord(row pgx.CollectableRow) (r Record, err error) {
+	err = r.scan(row)
+	return r, err
+}
+
+func decodeWithFacts(row pgx.CollectableRow) (r Record, err error) {
+	f := &r.Facts
+	err = r.scan(row, &f.InProgress, &f.Resolved, &f.DoneByOperator, &f.Entered, &f.HasLaterCall, &f.Message,
+		&r.ownError, &r.decisions, &r.hasRecord, &r.hasInboxRow)
+	f.State, f.Unused, f.HasResult = r.State, r.Unused, len(r.Result) > 0
+	if r.Unused {
+		f.State = Done
+	}
+	f.NotKept = f.State == Done && r.ownError != ""
+	return r, err
+}
+
+// scan reads the columns of list.sql into r, and any further ones into more.
+func (r *Record) scan(row pgx.CollectableRow, more ...any) error {
 	var created, updated, sentFirst, deadline, lease, bodyAt pgtype.Timestamptz
 	var text, by, letterState, codec, bodyCodec pgtype.Text
 	var letter pgtype.Int8
-	err = row.Scan(&r.ConsumerID, &r.MessageID, &r.Step, &r.Consumer, &r.Message,
+	err := row.Scan(append([]any{
+		&r.ConsumerID, &r.MessageID, &r.Step, &r.Consumer, &r.Message,
 		&r.State, &r.Generation, &r.Attempts, &r.Key, pgscan.Time(&created), pgscan.Time(&updated),
 		pgscan.Time(&sentFirst), pgscan.Time(&deadline), pgscan.Time(&lease), &r.UnderWay, &text, &by, &letter, &letterState,
 		pgscan.Bytes(&r.Result), &codec, pgscan.Time(&bodyAt), pgscan.Bytes(&r.ErrorBody.Bytes), &bodyCodec,
-		&r.Epoch, &r.Entered, &r.DoneByOperator, &r.Unused)
+		&r.Epoch, &r.Unused,
+	}, more...)...)
 	r.CreatedAt, r.UpdatedAt = created.Time, updated.Time
 	r.SentFirst, r.Deadline, r.LeaseUntil = sentFirst.Time, deadline.Time, lease.Time
 	r.Error, r.ResolvedBy, r.LetterID, r.LetterState = text.String, by.String, letter.Int64, letterState.String
 	r.Encoded, r.KeyID = codec.Valid, codec.String
 	r.ErrorBody.At, r.ErrorBody.Encoded, r.ErrorBody.KeyID = bodyAt.Time, bodyCodec.Valid, bodyCodec.String
-	return r, err
+	return err
 }

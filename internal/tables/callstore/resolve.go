@@ -8,13 +8,13 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// Decision is an operator's decision on a call with an unknown outcome.
+// Decision is an operator's decision on a call.
 type Decision string
 
 // The decisions.
@@ -28,6 +28,9 @@ const (
 	// Retry: the provider recognises the key, or a second effect is acceptable.
 	// The call is made again under the same key.
 	Retry Decision = "retry"
+	// NotFromProvider rejects the stored result: it came from a proxy, for example. The outcome
+	// becomes unknown, and the result stays until another one is stored.
+	NotFromProvider Decision = "not-from-provider"
 )
 
 // state returns the state that d leads to, or 0 if d is invalid.
@@ -39,6 +42,8 @@ func (d Decision) state() State {
 		return Failed
 	case Retry:
 		return Ready
+	case NotFromProvider:
+		return Unknown
 	}
 	return 0
 }
@@ -56,12 +61,18 @@ type Resolution struct {
 
 	// By is the operator's name, which the ledger records. It may be empty.
 	By string
+
+	// Seen is the [Record.Version] that the operator has seen. If it is empty, the decision applies to any version.
+	Seen string
 }
+
+// Action returns the question for [Judge].
+func (r Resolution) Action() Action { return Action{Decision: r.Decision, WithResult: r.Result != nil} }
 
 func (r Resolution) check() error {
 	switch {
 	case r.Decision.state() == 0:
-		return fmt.Errorf("unknown decision %q: use %s, %s or %s", r.Decision, WasDone, NotDone, Retry)
+		return fmt.Errorf("unknown decision %q: use %s, %s, %s or %s", r.Decision, WasDone, NotDone, Retry, NotFromProvider)
 	case r.Result != nil && r.Decision != WasDone:
 		return fmt.Errorf("a result is only for a call that was done, not for %q", r.Decision)
 	case len(r.Result) > MaxResult:
@@ -72,53 +83,77 @@ func (r Resolution) check() error {
 	return nil
 }
 
-// Resolve applies r to calls that are [Unknown] or [Started], and returns the calls
-// that it changed. It skips calls that another operator resolved first. It also skips
-// calls that may be in progress, because their lease or deadline has not expired.
-// A lease or deadline that was manually set never to expire does not prevent the change.
-//
-// With [WasDone], Resolve can also supply the result of a [Done] call that has none, because the
-// ledger has not kept it or an operator left it out. It replaces a result only if
-// [Record.IsReplaceable]. No decision contradicts the provider, so a call that is [Record.Unused] accepts
-// only [WasDone]. It also accepts [NotDone] if it is [Record.DoneByOperator].
+// rejectedError is the error of a call after [NotFromProvider].
+const rejectedError = "an operator has declared that the stored response did not come from the provider"
+
+// DB begins the transactions of [Store.Resolve]. Pass a *pgxpool.Pool, a *pgx.Conn or a pgx.Tx. Its
+// transactions must be READ COMMITTED.
+type DB interface {
+	Begin(ctx context.Context) (pgx.Tx, error)
+}
+
+// Resolve applies r to those calls for which [Judge] allows it, and returns them. It also skips a call that
+// does not exist, or is no longer as [Resolution.Seen] describes it.
 //
 // Resolve does not resume the message: replay its dead letter afterwards. An
 // error does not undo earlier changes.
 //
 // calls.Ledger.Do acts on a decision only after a synchronous standby has it. If a
 // failover removes a decision before that, the call needs it again.
-func (s Store) Resolve(ctx context.Context, q Querier, r Resolution, refs ...Ref) (changed []Ref, err error) {
+func (s Store) Resolve(ctx context.Context, db DB, r Resolution, refs ...Ref) (changed []Ref, err error) {
 	if err := r.check(); err != nil {
 		return nil, fmt.Errorf("resolve calls: %w", err)
 	}
-	p, err := msgrow.Encode(ctx, s.codec, r.Result)
+	result, err := msgrow.Encode(ctx, s.codec, r.Result)
 	if err != nil {
 		return nil, fmt.Errorf("resolve calls: %w", err)
 	}
-	for _, ref := range refs { // one row per statement, to avoid deadlocks
-		tag, err := q.Exec(ctx, s.sql("resolve"), ref.ConsumerID, ref.MessageID, ref.Step, int16(r.Decision.state()),
-			p.Bytes, pgtype.Text{String: p.KeyID, Valid: p.Encoded}, r.By)
-		if err == nil && tag.RowsAffected() == 0 && r.Result != nil {
-			tag, err = s.replace(ctx, q, ref, p, r.By)
-		}
-		if err != nil {
+	for _, ref := range refs { // one call per transaction, to avoid deadlocks
+		var applied bool
+		err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) (err error) {
+			applied, err = s.resolve(ctx, tx, ref, r, result)
+			return err
+		})
+		if err != nil && !errors.Is(err, ErrNotFound) {
 			return changed, fmt.Errorf("resolve call %.64q of message %s: %w", ref.Step, ref.MessageID, err)
 		}
-		if tag.RowsAffected() == 1 {
+		if applied {
 			changed = append(changed, ref)
 		}
 	}
 	return changed, nil
 }
 
-// replace gives a call the result p instead of one that an operator has entered.
-func (s Store) replace(ctx context.Context, q Querier, ref Ref, p msgrow.Payload, by string) (none pgconn.CommandTag, err error) {
-	call, err := s.WithCodec(nil).Load(ctx, q, ref)
-	switch {
-	case errors.Is(err, ErrNotFound):
-		return none, nil
-	case err != nil || !call.IsReplaceable():
-		return none, err
+// resolve locks one call, asks the rules, and writes their answer.
+func (s Store) resolve(ctx context.Context, tx pgx.Tx, ref Ref, r Resolution, result msgrow.Payload) (applied bool, err error) {
+	call, err := s.lock(ctx, tx, ref)
+	if err != nil {
+		return false, err
 	}
-	return q.Exec(ctx, s.sql("replace"), ref.ConsumerID, ref.MessageID, ref.Step, p.Bytes, pgtype.Text{String: p.KeyID, Valid: p.Encoded}, by, call.LetterID)
+	verdict := Judge(call.Facts, r.Action())
+	if verdict.Refusal != "" || r.Seen != "" && r.Seen != call.Version() {
+		return false, nil
+	}
+	c := verdict.Change
+	tag, err := tx.Exec(ctx, s.sql("resolve"), ref.ConsumerID, ref.MessageID, ref.Step, call.Epoch, int16(c.State),
+		c.KeepsResult, result.Bytes, pgtype.Text{String: result.KeyID, Valid: result.Encoded},
+		c.Entered, c.DoneByOperator, call.errorAfter(c), c.OnlyConfirms, r.By)
+	if err != nil || tag.RowsAffected() == 0 {
+		return false, err
+	}
+	if call.Facts.State == Done && call.Facts.Message == MessageWaiting {
+		_, err = tx.Exec(ctx, s.sql("outdate_attempts"), ref.ConsumerID, ref.MessageID)
+	}
+	return err == nil, err
+}
+
+// errorAfter returns the call's error after a change. On a done call, an error means that its result was not kept.
+func (r *Record) errorAfter(c Change) string {
+	switch {
+	case c.State == Unknown:
+		return rejectedError
+	case c.State == Done && !c.OnlyConfirms:
+		return ""
+	}
+	return r.ownError
 }

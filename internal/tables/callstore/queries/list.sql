@@ -13,8 +13,7 @@ SELECT
     coalesce(greatest(c.lease_until, c.deadline) > clock_timestamp(), false) AND c.state <> 2, -- done
     c.error, c.resolved_by, coalesce(own.id, d.id), coalesce(own.state, d.state),
     NULL::bytea, c.result_codec, timestamptz_send(c.error_body_at), NULL::bytea, c.error_body_codec,
-    c.epoch, coalesce(c.entered_epoch = c.epoch, false), /* states/done_by_operator.sql */,
-    c.state = 4 AND starts_with(c.error, /* states/unused_error.sql */) IS TRUE
+    c.epoch, c.state = 4 AND starts_with(c.error, /* states/unused_error.sql */) IS TRUE
 FROM (
     SELECT c.*, shown.state AS shown_state
     FROM semel.calls AS c

@@ -2,8 +2,7 @@
 -- Locks: those calls. Index: calls_pkey.
 UPDATE semel.calls AS c
 SET state = 2, -- done
-    error = nullif(replace(c.error, /* states/unused_error.sql */, ''), ''),
-    updated_at = clock_timestamp()
+    error = nullif(replace(c.error, /* states/unused_error.sql */, ''), '')
 WHERE c.consumer_id = $1
     AND c.message_id = $2
     AND c.state = 4 -- unknown

@@ -80,6 +80,7 @@ func listWaiting(ctx context.Context, pool *pgxpool.Pool) {
 		call := get(callstore.New("").Load(ctx, pool, c.Ref))
 		call.UnderWay = false
 		show("call "+c.Message, call)
+		show("call "+c.Message, call.Facts) // contents.txt has Entered and DoneByOperator as fields of the call
 	}
 }
 
