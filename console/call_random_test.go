@@ -26,7 +26,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-var decisionSeeds = flag.Int("decision-seeds", 16, "the number of sequences that TestRandomDecisions plays")
+var decisionSeeds = flag.Int("decision-seeds", 20, "the number of sequences that TestRandomDecisions plays")
 
 // Two operators press random buttons for one payment, often on pages that are out of date, and the provider
 // counts its charges. No second charge may happen without a confirmed warning, no response of the provider may
