@@ -181,6 +181,7 @@ func TestCallPage_RejectsAResponse(t *testing.T) {
 	shown.press("Reject the response").says(http.StatusBadRequest, "needs a confirmation")
 	unknown := shown.press("Reject the response", "confirm", "1").says(http.StatusOK, "has an unknown outcome", "did not come from the provider")
 
+	unknown.says(http.StatusOK, "rejected response again")
 	b.replayAs(t, handler.Dead) // the provider has no keys, so a replay alone sends nothing
 	unknown.press("Resolve", "found", "not-done", "confirm", "1").says(http.StatusOK)
 	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE result = '<html>gateway'`))

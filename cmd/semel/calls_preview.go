@@ -76,6 +76,9 @@ func resolutionNotes(r callstore.Resolution, changing []*callstore.Record) (note
 		if isKnown(call) && call.Facts.Resolved && r.Decision != callstore.NotFromProvider {
 			notes = append(notes, fmt.Sprintf("This replaces the decision of %s on %s.", cmp.Or(call.ResolvedBy, "an operator"), chosenCall{call}))
 		}
+		if call.Facts.HasRejectedResult() && r.Action() == (callstore.Action{Decision: callstore.WasDone}) {
+			notes = append(notes, fmt.Sprintf("An operator has rejected the stored result of %s. Without -result, the handler gets it again.", chosenCall{call}))
+		}
 	}
 	if display.IsText(r.Result) && len(bytes.TrimSpace(r.Result)) < len(r.Result) {
 		notes = append(notes, "The result begins or ends with white space, which the handler gets too.")

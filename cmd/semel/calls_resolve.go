@@ -59,7 +59,7 @@ func callsResolve(c *invocation) runFunc {
 	consumer := c.flags.String("consumer", "", "`name` of the consumer whose messages made the calls")
 	var group callGroup
 	c.flags.Var(&group, "group", "the unknown calls of the dead letters of this `group`, see \"semel dlq groups\"")
-	step := c.flags.String("step", "", "only the call of this `step`; needed if a message is waiting for several")
+	step := c.flags.String("step", "", "only the call of this `step`; needed if a message has several")
 	done := c.flags.Bool("done", false, "the provider executed the call")
 	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
 	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
@@ -165,7 +165,7 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 			return err
 		}
 		if len(records) > 1 {
-			return c.usage("message %.255q is waiting for several calls: choose one with -step: %s", display.Escape(message), steps(records))
+			return c.usage("message %.255q has several calls: choose one with -step: %s", display.Escape(message), steps(records))
 		}
 
 		// Exactly one record is left, because callsOf fails if it finds none.
@@ -185,6 +185,9 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 // candidates loads the calls of a message, and returns those that the operator most likely means: the ones
 // that need a resolution, or else the ones for which the rules allow a. Without any it returns all, so that the
 // preview can say why nothing changes.
+//
+// It never guesses which call's outcome to change. A repeated -not-done would otherwise find its own call
+// resolved already, and overturn the decision on another one.
 func candidates(ctx context.Context, conn *pgx.Conn, store callstore.Store, listed []callstore.Record, a callstore.Action) ([]callstore.Record, error) {
 	var open, allowed, all []callstore.Record
 	for i := range listed {
@@ -204,7 +207,7 @@ func candidates(ctx context.Context, conn *pgx.Conn, store callstore.Store, list
 	switch {
 	case len(open) > 0:
 		return open, nil
-	case len(allowed) > 0:
+	case len(allowed) > 0 && (a.WithResult || a.Decision == callstore.NotFromProvider):
 		return allowed, nil
 	}
 	return all, nil

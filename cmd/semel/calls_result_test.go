@@ -181,10 +181,33 @@ func TestCallsResolve_NotFromProvider(t *testing.T) {
 	require.Contains(t, preview, "-yes confirms it")
 	require.Contains(t, resolve("-not-from-provider", "-yes").stdout, "now has a call with an unknown outcome")
 	require.Equal(t, "unknown <html>gateway", valueOf(t, s.db, `SELECT call_state_name(state) || ' ' || encode(result, 'escape') FROM calls`))
+	require.Contains(t, unwrapped(resolve("-done").stdout), "has rejected the stored result")
 
 	s.exec(t, `UPDATE calls SET state = 2, error = NULL`)
 	mustRun(t, s.db, "dlq", "replay", "1", "-yes")
 	require.Contains(t, resolve("-not-from-provider", "-yes").stdout, "only while its message is an open dead letter")
+}
+
+// An operator has resolved a deposit as done, and a later call of that message is unknown. The command that
+// resolves the later call runs twice, which must not mark the deposit as not done.
+func TestCallsResolve_RepeatLeavesAnotherCallAlone(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	stageUnknownCall(t, s)
+	s.exec(t, `INSERT INTO calls (consumer_id, message_id, message_text, step, idempotency_key, state, resolved_by, epoch, entered_epoch, done_by_operator, updated_at)
+		SELECT consumer_id, message_id, message_text, 'deposit', 'key', 2, 'ann', 2, 2, true, created_at - interval '1 hour' FROM calls`)
+	const deposit = `SELECT call_state_name(state) FROM calls WHERE step = 'deposit'`
+	notDone := []string{"calls", "resolve", "-consumer", "shipping", "a1", "-not-done", "-yes"}
+	mustRun(t, s.db, notDone...)
+
+	repeat := s.semel(t, notDone...)
+
+	require.Equal(t, "done", valueOf(t, s.db, deposit))
+	require.Contains(t, repeat.stderr, "choose one with -step")
+
+	mustRun(t, s.db, append(notDone, "-step", "deposit")...)
+	require.Equal(t, "failed", valueOf(t, s.db, deposit))
 }
 
 // An operator has allowed a call to be sent again. Each command that would run its message says that the

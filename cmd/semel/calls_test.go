@@ -217,7 +217,7 @@ func TestCalls_NotFound(t *testing.T) {
 	}
 	r := semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_7", "-retry", "-yes", "-schema", db.Schema)
 	require.Equal(t, 2, r.code)
-	require.Contains(t, r.stderr, `message "evt_7" is waiting for several calls: choose one with -step: send-mail, create-invoice`)
+	require.Contains(t, r.stderr, `message "evt_7" has several calls: choose one with -step: send-mail, create-invoice`)
 	r = semel(t, db.URL, "check", "-max-unknown-calls", "2", "-schema", db.Schema)
 	require.Equal(t, 2, r.code)
 	require.Equal(t, "OVER unknown calls 3, limit 2\n", r.stdout)

@@ -39,6 +39,10 @@ type Facts struct {
 	Message MessageState
 }
 
+// HasRejectedResult reports whether the stored result is one that [NotFromProvider] has rejected. [WasDone]
+// without a result would put it back into use.
+func (f Facts) HasRejectedResult() bool { return f.HasResult && f.State != Done }
+
 // MessageState says whether a handler can be using the result of a call.
 type MessageState string
 
