@@ -350,3 +350,20 @@ func TestUp_MovesTheMessagesOfJobs(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "1:5 -1:71 -1:72", query[string](t, b, items))
 }
+
+// Some trigger functions run with the privileges of their owner. If every role could execute one, any role could
+// attach it to a table of its own.
+func TestUp_ClosesPrivilegedTriggerFunctions(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.up(t)
+
+	require.Empty(t, query[[]string](t, b, `SELECT ARRAY(
+		SELECT p.proname::text
+		FROM pg_proc AS p
+		JOIN pg_namespace AS n ON n.oid = p.pronamespace
+		WHERE n.nspname = $1 AND p.prosecdef AND p.prorettype = 'trigger'::regtype AND has_function_privilege('public', p.oid, 'EXECUTE')
+	)`, b.name))
+}

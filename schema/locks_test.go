@@ -321,3 +321,33 @@ func TestUp_BesideAReaderOfJobs(t *testing.T) {
 
 	require.NoError(t, errors.Join(err, <-ended, <-ended))
 }
+
+// A step of a bulk job has locked its job, and writes the job's list before it writes the job itself. Migration 38
+// must hold neither table while it waits for that step, or the two would wait for each other.
+func TestUp_BesideAStepOfAJob(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.upTo(t, 37)
+	b.dump(t, "dead_letter_jobs, semel.dead_letter_job_items")
+	step, migrator := b.connect(t, "10ms"), b.connect(t, "1min")
+	_, err := step.Exec(t.Context(), schema.Qualify(`BEGIN; SELECT FROM semel.dead_letter_jobs FOR UPDATE; DELETE FROM semel.dead_letter_job_items`, b.name))
+	require.NoError(t, err)
+	pid := int32(migrator.PgConn().PID())
+	var (
+		running      sync.WaitGroup
+		migrationErr error
+	)
+	running.Go(func() { _, migrationErr = schema.Up(t.Context(), migrator, b.name, 38) })
+	t.Cleanup(running.Wait)
+	testkit.Await(t, "the migration to wait for the step", func() bool {
+		return query[bool](t, b, `SELECT count(*) > 0 FROM pg_locks WHERE pid = $1 AND locktype = 'relation' AND NOT granted`, pid)
+	})
+
+	_, err = step.Exec(t.Context(), schema.Qualify(`UPDATE semel.dead_letter_jobs SET started = started + 1; COMMIT`, b.name))
+
+	require.NoError(t, err)
+	running.Wait()
+	require.NoError(t, migrationErr)
+}

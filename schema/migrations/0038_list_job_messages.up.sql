@@ -4,8 +4,9 @@
 -- held them under the negated id of their job.
 -- It briefly blocks writes to the two tables of jobs. Only bulk actions and the ends of replays wait for that.
 
--- A step of a job locks these tables in the same order.
-LOCK TABLE semel.dead_letter_jobs, semel.dead_letter_job_items IN SHARE ROW EXCLUSIVE MODE;
+-- A step of a job first locks the job's row, and then writes the two tables in either order. This mode waits for
+-- that row lock, so it cannot deadlock with a step. It does not block readers, such as pg_dump.
+LOCK TABLE semel.dead_letter_jobs, semel.dead_letter_job_items IN EXCLUSIVE MODE;
 
 CREATE TABLE semel.dead_letter_job_messages (
     job_id bigint NOT NULL,
@@ -36,6 +37,8 @@ BEGIN
     RAISE 'this program is too old to drain or remove a group of messages: use the semel command or the console of schema version 38 or later';
 END
 $$;
+
+REVOKE EXECUTE ON FUNCTION semel.dead_letter_job_guard() FROM PUBLIC;
 
 CREATE TRIGGER dead_letter_jobs_guard
     BEFORE UPDATE OF state ON semel.dead_letter_jobs
