@@ -80,7 +80,6 @@ func TestConfigure_OnlyABadRequestIsPermanent(t *testing.T) {
 			refuse := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 
 			outcome, err := setup(t).provision(t, refuse)
-
 			if err != nil { // while the breaker is open, the message stays with its source
 				require.ErrorContains(t, err, "status "+strconv.Itoa(status))
 			}
