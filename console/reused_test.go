@@ -56,7 +56,7 @@ func TestReusedMemory_RunNow(t *testing.T) {
 	p := visit(t, server.URL+"/ann/").get("waiting")
 	h.WaitForNoCount()
 
-	p.press("Run 3 now").says(http.StatusOK, "has started to make the messages ready")
+	p.press("Run 3 now").says(http.StatusOK, "3 messages are waiting") // the action may or may not have ended by now
 
 	testkit.AwaitWithin(t, "three decisions of ann", 20*time.Second, func() bool {
 		var n int

@@ -168,7 +168,7 @@ func TestConsole_Sessions(t *testing.T) {
 	services.Slow(t)
 
 	db, users := pgtest.New(t), filepath.Join(t.TempDir(), "users")
-	line, err := runPasswd(t, "correct horse\n", "ann")
+	line, err := runPasswd(t, "correct horse\n", "ann", "-role", "view")
 	require.NoError(t, err, line)
 	require.NoError(t, os.WriteFile(users, []byte(line), 0o600))
 	staging, production := startConsole(t, db, "-users", users), startConsole(t, db, "-users", users)

@@ -87,7 +87,7 @@ func TestCommandLine_Refused(t *testing.T) {
 		{name: "CallsBadLimit", args: []string{"calls", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
 		{name: "CallWithoutConsumer", args: []string{"calls", "show", "evt_1"}, code: 2, want: "semel calls show needs -consumer and one argument"},
 		{name: "ResolveNothing", args: []string{"calls", "resolve", "-consumer", "billing", "-done"}, code: 2, want: "semel calls resolve needs -consumer and the ids of messages"},
-		{name: "ResolveWithoutDecision", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-yes"}, code: 2, want: "give exactly one of -done, -not-done or -retry"},
+		{name: "ResolveWithoutDecision", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-yes"}, code: 2, want: "give exactly one of -done, -not-done, -retry or -not-from-provider"},
 		{name: "ResolveTwice", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-done", "-retry"}, code: 2, want: "give exactly one of"},
 		{name: "ResolveResultWithoutDone", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-retry", "-result", "f"}, code: 2, want: "-result is for one message, with -done"},
 		{name: "ResolveResultForSeveral", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "evt_2", "-done", "-result", "f"}, code: 2, want: "-result is for one message, with -done"},

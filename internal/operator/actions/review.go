@@ -40,7 +40,7 @@ type reviewed struct {
 	letter     int64 // 0 for a stored message
 	consumer   string
 	consumerID int32
-	claimedAs  [16]byte // the id under which the message makes its calls
+	claimedAs  dedup.ID // the id under which the message makes its calls
 	timer      string   // the message's id, if it is a timer
 
 	reason   dlq.Reason // empty for a stored message
