@@ -63,7 +63,7 @@ func callsResolve(c *invocation) runFunc {
 	done := c.flags.Bool("done", false, "the provider executed the call")
 	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
 	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
-	rejected := c.flags.Bool("not-from-provider", false, "the stored result did not come from the provider: make the outcome unknown")
+	rejected := c.flags.Bool("not-from-provider", false, "the stored result did not come from the provider: mark the outcome as unknown")
 	file := c.flags.String("result", "", "with -done: the `file` that contains the result; - reads standard input")
 	exact := c.flags.Bool("exact", false, "with -result: take the file's bytes as they are, even if it is empty or not text")
 	by := c.byFlag()
