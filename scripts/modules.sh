@@ -92,6 +92,7 @@ run() {
 	row=$(row_of "$1")
 	read -r module _ script flags <<<"$row"
 	[ "${script:--}" = - ] || command=("$root/scripts/$script" "${command[@]}")
+	echo "test      $1"
 	cd "$1"
 	# shellcheck disable=SC2086 # the flags are several words
 	exec "${command[@]}" $flags
