@@ -61,8 +61,10 @@ func TestPlans(t *testing.T) {
 	}))
 	_, err = b.store().Load(t.Context(), pool, b.ref())
 	require.NoError(t, err)
-	_, err = b.store().Resolve(t.Context(), pool, callstore.Resolution{Decision: callstore.Retry}, b.ref())
+	b.exec(t, `UPDATE calls SET state = 4, result = NULL, deadline = NULL WHERE step <> 'pay'`) // an operator can only resolve an unknown call
+	changed, err := b.store().Resolve(t.Context(), pool, callstore.Resolution{Decision: callstore.Retry}, b.ref())
 	require.NoError(t, err)
+	require.Len(t, changed, 1)
 	_, err = b.store().CountUnknown(t.Context(), pool)
 	require.NoError(t, err)
 	require.Len(t, r.sent, 8)
