@@ -75,7 +75,7 @@
 // Each process has its own breakers. Only the process that stored a message can refund
 // its attempts.
 //
-// docs/reference/edge-cases.md has the rare cases, and docs/operating/failover.md describes
+// docs/reference/consumers.md has the rare cases, and docs/operating/failover.md describes
 // failovers and restores of the database.
 //
 // # Concurrency and shutdown

@@ -56,6 +56,6 @@
 //
 // # Rare cases
 //
-// The section "Requests through httpbreaker" of docs/reference/edge-cases.md says how requests wait under each
+// The page docs/reference/rate-limits.md says how requests wait under each
 // limit, when one account delays the others, and which requests net/http may resend.
 package httpbreaker

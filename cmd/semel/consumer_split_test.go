@@ -299,7 +299,7 @@ func TestConsumerSplit_BothHalvesRestored(t *testing.T) {
 // guideSQL returns the first statements after a heading of the guide.
 func guideSQL(t *testing.T, heading string) string {
 	t.Helper()
-	guide, err := os.ReadFile("../../docs/reference/edge-cases.md")
+	guide, err := os.ReadFile("../../docs/guides/databases.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(guide), "# "+heading+"\n")
 	_, statements, found := strings.Cut(section, "```sql")

@@ -14,7 +14,7 @@ import (
 // This file decides what an error of the user's function says about the call. The danger is to record
 // [callstore.Failed] although a request had an effect: the retry would get a new idempotency key, and double that
 // effect. In doubt, the ledger asks [Options.WasItDone], which answers [Yes], [No] or [Unclear]. The table
-// under "Refused repeats" in docs/reference/edge-cases.md lists the results.
+// under "Refused repeats" in docs/reference/calls.md lists the results.
 
 const (
 	statusUnauthorized = 401

@@ -104,6 +104,6 @@
 //
 // # Rare cases
 //
-// The section "Calls" of docs/reference/edge-cases.md covers several requests in one call, refused repeats,
+// The page docs/reference/calls.md covers several requests in one call, refused repeats,
 // the retries of an SDK, protocols other than HTTP, replays, skipped messages and failovers.
 package calls

@@ -24,7 +24,7 @@ The tables show the default and the meaning of each field. Its docstring has the
 
 ` + "```sh\ngo doc github.com/semel-go/semel/inbox Config.Lease\n```" + `
 
-The [addresses that the command takes](edge-cases.md#addresses-on-the-command-line) have a section of their own.
+The [addresses that the command takes](../operating/connections.md#addresses-on-the-command-line) have a section of their own.
 
 <!-- Generated from the docstrings by: go test ./suites/docs -run TestConfiguration_Reference -update -->
 `

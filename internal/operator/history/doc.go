@@ -59,5 +59,5 @@
 // # Large outboxes
 //
 // Without two optional indexes, Find searches only some events by aggregate id and correlation id:
-// see "Searching a large outbox" in docs/reference/edge-cases.md.
+// see "Searching a large outbox" in docs/reference/outbox.md.
 package history

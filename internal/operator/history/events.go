@@ -39,7 +39,7 @@ func (f *finder) matchEvents(ctx context.Context) error {
 		return err
 	}
 	if partial {
-		f.limit("Only recent and waiting events were searched by aggregate id and correlation id: see \"Searching a large outbox\" in docs/reference/edge-cases.md.")
+		f.limit("Only recent and waiting events were searched by aggregate id and correlation id: see \"Searching a large outbox\" in docs/reference/outbox.md.")
 	}
 	if id, err := uuid.Parse(f.text); err == nil && f.aggregateType == "" { // the text may also be an event's own id
 		ids = slices.Insert(ids, 0, id.String())

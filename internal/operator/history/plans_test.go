@@ -94,7 +94,7 @@ func TestFind_UsesIndexes(t *testing.T) {
 	require.Contains(t, cuts(old)[0], "Only recent and waiting events")
 	require.Len(t, b.find(t, "evt_9001").Events, 1)
 
-	doc, err := os.ReadFile("../../../docs/reference/edge-cases.md")
+	doc, err := os.ReadFile("../../../docs/reference/outbox.md")
 	require.NoError(t, err)
 	optional := slices.DeleteFunc(strings.Split(string(doc), "\n"), func(line string) bool { return !strings.HasPrefix(line, "CREATE INDEX") })
 	require.Len(t, optional, 2)

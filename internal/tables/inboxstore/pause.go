@@ -13,7 +13,7 @@ import "context"
 // If the consumer is paused already, changed is false, and the first pause keeps its
 // operator and reason. The error wraps [consumerpause.ErrNoConsumer] for an unknown name.
 //
-// The runbook and "An operator's pause" in docs/reference/edge-cases.md describe the consumer meanwhile.
+// The runbook and "An operator's pause" in docs/reference/consumers.md describe the consumer meanwhile.
 func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (changed bool, err error) {
 	_, changed, err = s.pauses.Pause(ctx, db, consumer, by, reason)
 	return changed, err
