@@ -24,10 +24,11 @@ type controlled = control.Handle[control.Inbox]
 
 func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
-		SharePermits:      in.runner.SharePermits,
-		LimitTransactions: in.limitTransactions,
-		NeedPool:          func(size int) { in.poolNeeded = size },
-		NoteNoSource:      func() { in.hasNoSource = true },
+		SharePermits:        in.runner.SharePermits,
+		LimitTransactions:   in.limitTransactions,
+		NeedPool:            func(size int) { in.poolNeeded = size },
+		NoteNoSource:        func() { in.hasNoSource = true },
+		NoteDefaultOrdering: in.noteDefaultOrdering,
 
 		SetSchedule: in.scheduler.setSchedule,
 		AdmitSource: in.admitSource,

@@ -15,15 +15,18 @@ import (
 // withDefaultOrdering returns the Config with the process's own ordering, and reports whether that is a
 // default. Serial counts as the user's choice.
 func (c Config) withDefaultOrdering() (_ Config, isDefault bool) {
-	switch c.Ordering {
-	case control.DefaultStrict:
-		c.Ordering = Strict
-		return c, true
-	case 0:
-		c.Ordering = BestEffort
-		return c, !c.Serial
+	if c.Ordering != 0 {
+		return c, false
 	}
-	return c, false
+	c.Ordering = BestEffort
+	return c, !c.Serial
+}
+
+// noteDefaultOrdering records that a semel.Service has chosen the ordering. The user has not asked for an
+// order then, so messages without a key are no reason for a warning.
+func (in *Inbox) noteDefaultOrdering() {
+	in.isDefaultOrdering = true
+	in.reporter.needsKeys = false
 }
 
 func (in *Inbox) isDefaultBestEffort() bool {

@@ -34,6 +34,10 @@ type Inbox struct {
 	// semel doctor. Call it before the inbox is used.
 	NoteNoSource func()
 
+	// NoteDefaultOrdering tells the inbox that the service has chosen its Config.Ordering, because the user
+	// has set none. Call it before AdmitSource.
+	NoteDefaultOrdering func()
+
 	// SetSchedule gives the inbox a semel.Consumer's Schedule, or refuses it. Call it before the inbox is used.
 	SetSchedule func(next func(after time.Time) time.Time) error
 

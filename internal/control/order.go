@@ -6,9 +6,6 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// DefaultStrict is the inbox.Ordering with which a service passes Strict to a consumer whose user has set none.
-const DefaultStrict = 1 << 10
-
 // KeepsOrder reports whether src delivers the messages of each key in order.
 func KeepsOrder(src handler.Source) bool {
 	ordered, ok := src.(handler.OrderedSource)

@@ -50,7 +50,7 @@ func mutants() map[string]Mutant {
 			return nil`}},
 		"only-quick-attempts": {{"inbox/validate.go", "defaultStoredAttempts = 57", "defaultStoredAttempts = 0"}},
 
-		"default-overtakes": {{"config.go", "= control.DefaultStrict", "= inbox.BestEffort"}},
+		"default-overtakes": {{"config.go", "cfg.Ordering = inbox.Strict", "cfg.Ordering = inbox.BestEffort"}},
 
 		"overtake-line": {{"inbox/inflight.go", "m.FollowsLine = !m.Ordered", "m.FollowsLine = false && !m.Ordered"}},
 
