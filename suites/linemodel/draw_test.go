@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// draw returns the history of a seed. After a change, measure the figures in harnesses.md again.
+// draw returns the history of a seed. After a change, repeat the checks in harnesses.md.
 func draw(seed uint64) history {
 	r := rand.New(rand.NewPCG(seed, 0))
 	h := history{
