@@ -141,7 +141,7 @@ func printComparisons(w io.Writer, results []comparison, asJSON bool) (over erro
 }
 
 const checkNote = "Without a limit, it evaluates all issues, as the console and the alerts do: failing and stopped consumers, " +
-	"dead letters, blocked keys, unpublished events and more. With limits, it compares only those."
+	"dead letters, blocked keys, unpublished events and more. With limits, it compares only those, and -json prints each value beside its limit."
 
 // errUnjudged means that a part of the state could not be read, so a problem may be hidden. Both
 // semel check and semel status return it.

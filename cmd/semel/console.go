@@ -25,7 +25,52 @@ A change of the -users file takes effect at once. Sessions are kept in memory: r
 replica, or let the proxy send each browser to the same one.
 
 Actions need the application privileges, and actions on events need the relay privileges
-("semel migrate grants"). With -read-only the operator privileges are enough.`
+("semel migrate grants"). With -read-only the operator privileges are enough.
+
+The console logs JSON to standard error, with durations in nanoseconds. On SIGTERM, it gives
+the requests in progress 5 seconds to finish.
+
+The users file:
+
+Each line has the form name:hash:role, and # begins a comment. The hash must be bcrypt, with a
+cost of at most 14. A line from "htpasswd -B -C 11" works too, and has the role view until you
+append ":act". The console fails to start if a line has another kind of hash or an unknown role.
+If the file becomes invalid or disappears later, the console refuses all users and logs the cause.
+
+Removing a user or replacing a password ends that user's sessions. A session also ends after
+12 hours, when the user signs out, or when the console restarts. The flags -read-only and
+-no-payloads apply to every role. You cannot combine a login with -by.
+
+The console limits wrong passwords:
+
+  - For one name from one address, it allows 5 guesses at once, and then one every 15 seconds.
+  - For one name from all addresses, it allows 20 guesses at once, and then one every 5 seconds.
+  - For all names together, it allows at most five guesses per second.
+
+An unknown name gets the same responses as a known one, in the same time. Guesses do not sign
+a user out, and a browser that has signed in before has separate limits. Behind a proxy, all
+visitors share one address, so a stranger's guesses can lock out a new browser until 15 seconds
+after the last guess.
+
+Behind a proxy:
+
+The console trusts -user-header only if the TCP connection comes from -trusted-proxies. It never
+reads X-Forwarded-For. It refuses a missing, empty or repeated header, and a name with a comma.
+Names are compared exactly. To let nginx sign users in, pass
+"-user-header X-Forwarded-User -trusted-proxies 127.0.0.1", and add this to nginx's location:
+
+  auth_basic "Semel";
+  auth_basic_user_file /etc/nginx/htpasswd;
+  proxy_set_header X-Forwarded-User $remote_user;
+
+Without -users, a proxy on loopback must set the Host header to the host of -public-url, to
+localhost or to a loopback address. Any other name gets status 421, which keeps other web sites
+from reading the pages. With a named upstream in nginx, add "proxy_set_header Host $host;".
+
+The proxy may strip the path prefix or keep it. If -public-url begins with https, the cookies
+have the Secure attribute. Otherwise, a console that listens beyond loopback logs a warning.
+
+`
 
 // serveConsole serves the operator's page until its context ends.
 func serveConsole(c *invocation) runFunc {

@@ -19,9 +19,13 @@ import (
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
+const consumerListNote = `STATE shows whether an operator has paused the consumer, and CONDITION shows whether it is running.
+The state self-paused means that the consumer has paused itself, for example because the
+database has lost commits. "semel consumer resume" does not end such a pause.`
+
 func consumerCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List the consumers with their condition, and who has paused them.", declare: consumerList},
+		{name: "list", synopsis: " [flags]", summary: "List the consumers with their condition, and who has paused them.", note: consumerListNote, declare: consumerList},
 		{
 			name: "pause", synopsis: " NAME [-why REASON] -yes [flags]", summary: "Pause a consumer in all its processes.", note: pauseNote,
 			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, declare: consumerPause,

@@ -22,19 +22,30 @@ import (
 // A dead letter, or "letter", is a message that could not be handled. It is stored with its reason, and stays
 // open until an operator replays or discards it. This file lists and shows letters; dlq_decide.go changes them.
 
+const dlqListNote = `The list is ordered by ID, so a dead letter keeps its position after a failed replay.`
+
+const dlqShowNote = `These lines of the output need an explanation:
+
+  attempts     All failed attempts, including those of replays. For a parked message,
+               "semel inbox list" shows a number that is too low.
+  deliveries   How often the message has arrived. Semel counts deliveries only for the
+               reasons mismatch and bad_id.
+  dedup id     The UUID under which the tables store the message's id.
+  errors       The error of the last attempt, followed by the errors that it wraps.`
+
 func dlqCommands() []command {
 	return []command{
-		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the open dead letters by their cause, or describe one group.", declare: dlqGroups},
-		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", declare: dlqList},
-		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", declare: dlqShow},
+		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the open dead letters by their cause, or describe one group.", note: dlqGroupsNote, declare: dlqGroups},
+		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", note: dlqListNote, declare: dlqList},
+		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", note: dlqShowNote, declare: dlqShow},
 		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, declare: dlqAssign},
 		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, exits: replayCodes(), declare: dlqReplay},
 		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: aboutDrain + asApplication, declare: dlqDiscard},
-		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: asApplication, declare: dlqEdit},
+		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: dlqEditNote + asApplication, declare: dlqEdit},
 		{name: "jobs", synopsis: " [flags]", summary: "List the bulk replays and discards with their progress.", declare: dlqJobs},
 		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running job.", note: asApplication, declare: dlqStop},
 		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a job that was stopped or whose process died.", note: asApplication, exits: replayCodes(), declare: dlqResume},
-		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: asApplication, declare: dlqPurge},
+		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: dlqPurgeNote + asApplication, declare: dlqPurge},
 	}
 }
 

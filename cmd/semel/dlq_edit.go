@@ -18,6 +18,12 @@ import (
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
+const dlqEditNote = `The command warns if the new payload is empty, or if it is invalid JSON and the message is JSON.
+It also warns if the message has already completed an external call, because the replay does
+not repeat that call with the new payload.
+
+`
+
 // maxPayloadFile is the maximum size of a corrected payload, in bytes.
 const maxPayloadFile = 64 << 20
 

@@ -24,6 +24,10 @@ import (
 
 // A group is the open dead letters with one consumer, reason, type and error pattern.
 
+const dlqGroupsNote = `A group is shown with a rate if it grows by more than one dead letter per minute, and has grown
+in the last minute. Any other group is "recent" if one of its dead letters has failed in the
+last five minutes, and "quiet" otherwise.`
+
 // chartSpan is the period for which "semel dlq groups GROUP -json" counts the group's letters by minute.
 const chartSpan = 6 * time.Hour
 

@@ -13,6 +13,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
+const dlqPurgeNote = `The preview counts the dead letters that would change. In JSON, the counts are to_delete and to_redact.
+
+`
+
 // dlqPurge deletes old dead letters. With -redact-after it also redacts younger ones: the letter stays, but
 // its payload and header values are deleted.
 func dlqPurge(c *invocation) runFunc {

@@ -29,6 +29,27 @@ import (
 // semel doctor looks for settings that could lose or duplicate messages. The checks are in package doctor,
 // and each returns findings. This file reads the flags, opens the connections and prints those findings.
 
+const doctorNote = `The issues that "semel check" reports, such as open dead letters, are only warnings here, so that
+the doctor does not block the deploy that fixes them. Lost database commits do count as a problem.
+
+If at least 1,000 messages are waiting for a running consumer, the doctor reports the settings
+that limit its rate: a pool of fewer than 10 connections, and a MaxBatch of 1. Among other
+things, it also finds a RabbitMQ queue that is a stream, and unsafe values of client_encoding
+and standard_conforming_strings.
+
+The result "not checked" does not change the exit code. It has these causes:
+
+  - The doctor could not find a consumer's Kafka group. A consumer records its group when it is
+    assigned its first partition, except in shadow mode or in a loop of your own. If no group is
+    recorded, the doctor tries the group with the consumer's name, and gives up if that group has
+    no offsets. Ignore this result for a consumer that does not read Kafka. The doctor omits it
+    for a consumer that has recorded how long a provider may resend its webhooks.
+  - A consumer has recorded a Kafka group, but you have not given Kafka's address.
+  - A consumer has recorded a RabbitMQ queue in its activity, but -queues does not list that queue.
+
+For -topics, give the topics that the consumers read, and not those of a relay.
+"semel help relay" explains the flags for Kafka's TLS and login.`
+
 // managementVariable is the alternative to -amqp-management for a URL with a password. Other users of the
 // machine can read a command line.
 const managementVariable = "AMQP_MANAGEMENT_URL"

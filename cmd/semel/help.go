@@ -96,6 +96,9 @@ func (c command) groupHelp(path string, w io.Writer) {
 		}
 		fmt.Fprintf(w, "  %-*s  %s\n", width, sub.name, sub.summary)
 	}
+	if c.note != "" {
+		fmt.Fprintf(w, "\n%s\n", c.note)
+	}
 	printExamples(w, path)
 	c.exits.print(w)
 	fmt.Fprintf(w, "\nRun \"%s COMMAND -h\" for more.\n", path)

@@ -24,6 +24,22 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
+// probesNote ends the help of the relay and of the console.
+const probesNote = `Health probes:
+
+With -metrics-listen, the command serves /metrics and two probes:
+
+  /healthz  Responds with 200 while the command runs, even during an outage or a shutdown,
+            because a restart would not help.
+  /readyz   Responds with 200 if the database answers within a second and has a usable schema.
+            For a relay, the database must also be a primary. Otherwise, and during startup
+            and shutdown, the response is 503, and only the log has the reason.
+
+The probes ignore the broker, because another relay would meet the same outage. The responses
+contain the names of consumers and aggregate types, but no payloads, keys or errors. All requests
+for /metrics share one database connection outside the pool. If the port is in use, the command
+exits with 1.`
+
 const (
 	// readyTimeout bounds the check behind /readyz, as in semel.Service.
 	readyTimeout = time.Second

@@ -22,7 +22,7 @@ import (
 
 func outboxCommands() []command {
 	return []command{
-		{name: "status", synopsis: " [flags]", summary: "Show the backlog of unpublished events, the running relays and the replication slots.", declare: outboxStatus},
+		{name: "status", synopsis: " [flags]", summary: "Show the backlog of unpublished events, the running relays and the replication slots.", note: outboxStatusNote, declare: outboxStatus},
 		{name: "list", synopsis: " [flags]", summary: "List events: unpublished ones oldest first, others newest first.", declare: outboxList},
 		{name: "show", synopsis: " ID [flags]", summary: "Show one event with its payload.", declare: outboxShow},
 		{name: "retry", synopsis: " ID... | -quarantined -yes [flags]", summary: "Retry waiting or quarantined events immediately.", declare: outboxRetry},

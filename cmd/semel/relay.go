@@ -16,6 +16,26 @@ import (
 // A relay publishes the events of the outbox. Several relays divide the events into shards, and each
 // reserves its shards for a limited time, the lease. An attempt to publish must end within that lease.
 
+const relayNote = `The relay logs JSON to standard error, with durations in nanoseconds.
+
+Timeouts and shutdown:
+
+Raise -attempt-timeout if large events, a quota or a distant broker cause timeouts. It may be at
+most half of -lease, because an attempt must end while the relay still owns its events.
+
+On SIGTERM, the relay finishes the events that it is sending, and leaves the rest to other
+relays. During an outage, each stage of the shutdown can last until its limit:
+
+  1. The attempts in progress finish, within -attempt-timeout.
+  2. The relay records the confirmed events, within 20 seconds.
+  3. The relay releases its leases, within 10 seconds.
+  4. The relay closes its connection to the broker, within 5 seconds.
+
+After a SIGKILL, the relay's events wait until its -lease ends, and some of them are published
+again under the same id.
+
+`
+
 // target is the broker or HTTP endpoint that a relay publishes to.
 type target struct {
 	// name appears in the log.

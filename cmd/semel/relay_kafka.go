@@ -18,6 +18,37 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
+const kafkaNote = `Kafka's TLS and login:
+
+Certificates and keys are PEM files, and the key must have no passphrase. The CAs in -kafka-ca
+replace those of the system. Put any intermediate CAs into the file of -kafka-cert. To convert
+a PKCS #12 file, run:
+
+  openssl pkcs12 -in user.p12 -nodes -out user.pem
+
+Each new connection reads the files again, so a renewed certificate needs no restart. While a
+certificate and its key do not match, new connections fail.
+
+With -kafka-login oauthbearer, the command requests tokens with the "client credentials" grant,
+and reads the file with the secret again for each token. The token endpoint must use HTTPS
+unless it is on loopback, and must not redirect. Its certificate may come from a CA of the
+system or from one in -kafka-ca.
+
+All connections share one token. After three quarters of the token's lifetime, the next login
+renews it. If the renewal fails, the old token is used until it expires. A token without
+expires_in, or one that a broker has refused, is kept for only a minute.
+
+The command fails to start if a file is unusable or credentials are missing. If a broker or the
+token endpoint refuses a running relay, the relay treats that as an outage, and logs the setting
+to change. It does the same if the brokers refuse the compression, or if it may not write to any
+topic. According to Kafka's manual, brokers before version 2.8 also require the permission
+IdempotentWrite on the cluster.
+
+An event that is larger than -kafka-batch-bytes is quarantined. The limit applies to the size
+before compression. A limit of 1 MB or more also bounds the size of a request.
+
+`
+
 // Sizes in bytes.
 const (
 	// usualBatchBytes is the client's default, which fits a topic with Kafka's defaults.

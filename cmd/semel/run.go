@@ -58,7 +58,7 @@ type command struct {
 
 	summary string
 
-	// note is the help text after the flags.
+	// note is the help text after the flags, or after the commands of a group.
 	note string
 
 	// exits describes the exit codes that have no usual meaning in this command.
@@ -78,9 +78,25 @@ type runFunc func(ctx context.Context) error
 // asApplication is the help note of commands that change rows.
 const asApplication = "This command changes rows: the database role needs the application privileges, not the read-only operator privileges (\"semel migrate grants\")."
 
+const rootNote = `In a terminal, a list cuts long texts to fit the line. In a pipe or a file it prints them whole,
+so "semel dlq list | grep timeout" works, and pads a column to at most 120 characters.
+The columns may change between releases, so a script should use -json. A count that Semel
+cannot determine is printed as "unknown", and is null in JSON.
+
+The show commands cut a payload after 16 KiB. With -json they print all its bytes, in the
+field payload or payload_base64. The preview of a change ends with the same warnings as the
+console's form. With -json, those warnings go to standard error.
+
+In a terminal, imports, purges and restores draw a progress bar on standard error. With -json,
+with TERM=dumb, or if standard error is redirected, imports and purges print a line every
+10 seconds instead.
+
+A second SIGTERM ends a command immediately. It is ignored within 2 seconds of the first,
+because a supervisor and a wrapper script often both send one.`
+
 func root() command {
 	return command{
-		name: "semel", summary: "Manage the tables, dead letters and outbox of Semel.", group: commands(),
+		name: "semel", summary: "Manage the tables, dead letters and outbox of Semel.", note: rootNote, group: commands(),
 		exits: exitCodes{two: "the command line is invalid; with check, doctor and erase, 2 means only that they found a problem"},
 	}
 }
@@ -90,8 +106,8 @@ func commands() []command {
 		{name: "status", section: looking, synopsis: " [flags]", summary: "Show the overview: issues, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
 		{name: "show", section: looking, synopsis: " ID [flags]", summary: "Show what happened to a message, an event or a key, across all consumers.", note: storyNote, exits: storyCodes(), declare: showStory},
 		{name: "check", section: looking, synopsis: " [flags]", summary: "Report by exit code whether any action is required.", note: checkNote, exits: monitorCodes("no action is required, or no limit is exceeded", "action is required, or a limit is exceeded"), declare: check},
-		{name: "doctor", section: looking, synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
-		{name: "console", section: looking, synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote, exits: serverCodes(), declare: serveConsole},
+		{name: "doctor", section: looking, synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", note: doctorNote, exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
+		{name: "console", section: looking, synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote + probesNote, exits: serverCodes(), declare: serveConsole},
 		{name: "audit", section: looking, summary: "List operator actions and payload views.", group: auditCommands()},
 		{name: "dlq", section: repairing, summary: "Manage dead letters: messages that could not be handled.", group: dlqCommands()},
 		{name: "inbox", section: repairing, summary: "Manage stored messages and the records of handled messages.", group: inboxCommands()},
@@ -102,10 +118,10 @@ func commands() []command {
 		{name: "erase", section: repairing, synopsis: " -key KEY | -text TEXT [flags]", summary: "Remove one person's data from the tables.", note: eraseNote, exits: eraseCodes(), declare: erase},
 		{name: "migrate", section: settingUp, summary: "Create and change the tables.", group: migrateCommands()},
 		{name: "import", section: settingUp, synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, declare: importIDs},
-		{name: "relay", section: settingUp, synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), declare: relay},
+		{name: "relay", section: settingUp, synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", note: relayNote + kafkaNote + probesNote, exits: serverCodes(), declare: relay},
 		{name: "passwd", section: settingUp, synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's users file.", note: passwdNote, declare: passwd},
-		{name: "completion", section: settingUp, summary: "Print a script that completes commands and flags in a shell.", group: completionCommands()},
-		{name: "version", section: settingUp, synopsis: " [flags]", summary: "Print the version of this program and of its schema.", declare: printVersion},
+		{name: "completion", section: settingUp, summary: "Print a script that completes commands and flags in a shell.", note: completionNote, group: completionCommands()},
+		{name: "version", section: settingUp, synopsis: " [flags]", summary: "Print the version of this program and of its schema.", note: versionNote, declare: printVersion},
 	}
 }
 

@@ -23,7 +23,8 @@ import (
 // each part can fail alone. The overview adds the concerns: the problems found in that state.
 
 const statusNote = "It shows the same overview as the console: issues, causes of dead letters, unfinished jobs, consumers and unpublished events. " +
-	"For an exit code that tells whether action is required, use \"semel check\". For the settings, use \"semel doctor\"."
+	"For an exit code that tells whether action is required, use \"semel check\". For the settings, use \"semel doctor\". " +
+	"With -json, the output also counts each consumer's stored messages by state."
 
 func statusCodes() exitCodes {
 	return exitCodes{zero: "everything was read, even if an issue requires action", one: "a part could not be read, or the command failed"}

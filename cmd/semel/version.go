@@ -10,6 +10,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
+const versionNote = `The version is the tag or the commit of the build. It ends in +dirty if the clone had changes.`
+
 func printVersion(c *invocation) runFunc {
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(context.Context) error {
