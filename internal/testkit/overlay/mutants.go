@@ -138,11 +138,11 @@ func mutants() map[string]Mutant {
 			{"outbox/internal/relay/cursor.go", "c.after, c.upTo, c.cancelAfter", "c.after, r.horizon.Last(), c.cancelAfter"},
 		},
 		"successor-stays-queued": {{"outbox/internal/relay/path.go", "s.dropQueuedSuccessors(o)", "s.state.prune(stream, time.Now())"}},
-		"log-without-table": {{"outbox/internal/relay/follow.go", "return f.following &&", `f.swept = time.Now()
-			f.setFollowing(f.feed.Intact())
-			return f.following &&`}},
+		"log-without-table": {{"outbox/internal/relay/logreader.go", "return l.following &&", `l.swept = time.Now()
+			l.setFollowing(l.feed.Intact())
+			return l.following &&`}},
 		"log-before-visible":  {{"outbox/internal/relay/announced.go", "return seen.includes(a.xid)", "return seen.includes(a.xid) || true"}},
-		"log-ignores-writers": {{"outbox/internal/relay/follow.go", " && len(f.awaited) == 0", ""}},
+		"log-ignores-writers": {{"outbox/internal/relay/logreader.go", " && len(l.awaited) == 0", ""}},
 		"delete-before-verify": {{"internal/tables/archive/purge.go", "stored, err := a.writeAndVerify(ctx, b, c)", `
 			all := map[[16]byte][32]byte{}
 			for _, r := range c.rows {

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
-// While the reader follows PostgreSQL's log (see follow.go), the log announces each commit with the
+// While the reader follows PostgreSQL's log (see [logReader]), the log announces each commit with the
 // ids of its events. This file loads those events from the table.
 
 // A commit appears in the log before queries can see its rows. That gap can be long if the commit
@@ -38,15 +38,15 @@ type announcement struct {
 // event 1, and the next finds event 2 of the same aggregate. Event 1 was committed earlier, so it is visible
 // by then, and that load finds it too.
 func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err error) {
-	f := r.follower
-	if !f.following { // The reader has left the log during this poll.
+	l := r.logReader
+	if !l.following { // The reader has left the log during this poll.
 		return 0, nil
 	}
-	commits, more := f.feed.Take(r.state.streams.capacity)
-	f.unseen = append(f.unseen, announcements(commits, p.grants.Leases())...)
+	commits, more := l.feed.Take(r.state.streams.capacity)
+	l.unseen = append(l.unseen, announcements(commits, p.grants.Leases())...)
 	found := progress{more: more}
-	if len(f.unseen) > 0 {
-		loaded, seen, err := r.table.loadAnnounced(ctx, idsOf(f.unseen))
+	if len(l.unseen) > 0 {
+		loaded, seen, err := r.table.loadAnnounced(ctx, idsOf(l.unseen))
 		if err != nil {
 			return 0, err
 		}
@@ -57,20 +57,20 @@ func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err
 		}
 		found.truncated = loaded.truncated
 		r.counters.fromLog.Add(int64(found.taken))
-		f.unseen = slices.DeleteFunc(f.unseen, func(a announcement) bool { return seen.includes(a.xid) })
+		l.unseen = slices.DeleteFunc(l.unseen, func(a announcement) bool { return seen.includes(a.xid) })
 	}
 
 	// The longer the oldest commit has been unseen, the less often the reader checks it.
 	delay = r.nextPollDelay(p, found)
 	var waited time.Duration
-	if len(f.unseen) > 0 {
-		waited = time.Since(f.unseen[0].taken)
+	if len(l.unseen) > 0 {
+		waited = time.Since(l.unseen[0].taken)
 		delay = min(delay, max(minUnseen, waited/4))
 	}
 
 	// A load that has reached its byte limit may have left out announced events. Polling finds them.
 	if found.truncated || waited > maxUnseen {
-		f.leave()
+		l.leave()
 		return 0, nil
 	}
 	return delay, nil

@@ -129,9 +129,9 @@ func (r *reader) readTable(ctx context.Context, p *plan) (delay time.Duration, e
 		found.more = found.more || got.more
 	}
 
-	// A relay may be set up to find new events in PostgreSQL's log (see [follower]). If the table has no more
+	// A relay may be set up to find new events in PostgreSQL's log (see [logReader]). If the table has no more
 	// events, its reader may now switch from polling to the log.
-	return r.follower.join(found, r.nextPollDelay(p, found)), nil
+	return r.logReader.join(found, r.nextPollDelay(p, found)), nil
 }
 
 // start sets the range of seqs for a cursor's read. [reader.advance] must follow.
@@ -297,7 +297,7 @@ func (r *reader) refreshHorizon(ctx context.Context) error {
 			return err
 		}
 	}
-	r.follower.awaitWriters(&r.horizon, r.horizonAt)
+	r.logReader.awaitWriters(&r.horizon, r.horizonAt)
 	return nil
 }
 

@@ -46,7 +46,7 @@
 //	cursor.go        reading the table from a position
 //	pace.go          choosing the size and the time of the next read
 //	reload.go        reading the blocked aggregates
-//	follow.go        switching between the log and the table
+//	logreader.go     switching between the log and the table
 //	announced.go     reading the events that the log has announced
 //	idle.go          checking an idle outbox in one round trip
 //	hint.go          waking up on the writes of this process

@@ -16,8 +16,8 @@ import (
 func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
 	leasesChanged := r.noteLeases()
 
-	// A reader that can follow PostgreSQL's log (hasEngine, see follow.go) does not use this shortcut.
-	if leasesChanged || !r.pollInterval.atRest || r.follower.hasEngine() || r.remembersEvents() {
+	// A reader that can follow PostgreSQL's log (see [logReader.hasEngine]) does not use this shortcut.
+	if leasesChanged || !r.pollInterval.atRest || r.logReader.hasEngine() || r.remembersEvents() {
 		return false, nil
 	}
 

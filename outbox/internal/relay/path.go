@@ -27,7 +27,7 @@ import (
 //   - No transaction is open while the relay talks to the broker.
 
 // poll is step 1: the reader finds pending events, in the table or through PostgreSQL's write-ahead
-// log (see follow.go). It returns the delay before the next poll.
+// log (see [logReader]). It returns the delay before the next poll.
 func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
@@ -43,7 +43,7 @@ func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 	if err := r.reloader.reload(ctx); err != nil {
 		return 0, err
 	}
-	fromLog := r.follower.readsLog()
+	fromLog := r.logReader.readsLog()
 	if !fromLog {
 		// Only a read of the table needs the horizon: the highest sequence number that is safe to read.
 		if err := r.refreshHorizon(ctx); err != nil {
@@ -52,7 +52,7 @@ func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 	}
 	p := r.plan(fromLog)
 	if p.backlog {
-		r.follower.leave() // The table has events that the log will not announce, so stop relying on the log.
+		r.logReader.leave() // The table has events that the log will not announce, so stop relying on the log.
 	}
 	if err := r.readRetries(ctx, p); err != nil {
 		return 0, err

@@ -9,7 +9,7 @@ import (
 )
 
 // plan is the work of one poll. A cursor is a position in the outbox from which the reader continues,
-// and the log is PostgreSQL's write-ahead log (see follow.go). doc.go defines the other terms.
+// and the log is PostgreSQL's write-ahead log (see [logReader]). doc.go defines the other terms.
 type plan struct {
 	grants   *lease.Grants   // grants has the leases to read.
 	retries  []blocked.Event // retries has the failed events whose next attempt is due.

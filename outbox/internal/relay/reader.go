@@ -23,7 +23,7 @@ type reader struct {
 	hinted  signal // hinted does the same, but leaves time for a batch to form.
 
 	reloader     *reloader     // reloader loads the aggregates that wait behind a failed event.
-	follower     *follower     // follower chooses between PostgreSQL's log and the table.
+	logReader    *logReader    // logReader chooses between PostgreSQL's log and the table.
 	stoppedTypes *stoppedTypes // stoppedTypes reports the types with too many waiting aggregates.
 	rangeLimit   rangeLimit    // rangeLimit shortens the reads while dead rows make them slow.
 	pollInterval pollInterval  // pollInterval chooses the delay between polls.
@@ -55,7 +55,7 @@ func newReader(env *env, shared *state, outbox *table, binding *binding, sender 
 		written:      written,
 		hinted:       newSignal(),
 		reloader:     &reloader{env: env, state: shared},
-		follower:     newFollower(env, shared, written),
+		logReader:    newLogReader(env, shared, written),
 		stoppedTypes: &stoppedTypes{env: env, activity: sender.activity, ends: make(map[string]func())},
 		pollInterval: pollInterval{longest: env.cfg.Poll},
 		paces:        make(map[position.Cursor]*cursorPace),
@@ -66,7 +66,7 @@ func newReader(env *env, shared *state, outbox *table, binding *binding, sender 
 func (r *reader) run(ctx context.Context) {
 	backoff := jitter.New(50*time.Millisecond, r.cfg.Poll)
 	var failing trouble
-	defer r.follower.leave()
+	defer r.logReader.leave()
 	defer r.stoppedTypes.endAll()
 	for {
 		delay, err := r.poll(ctx)
@@ -93,7 +93,7 @@ func (r *reader) run(ctx context.Context) {
 		}
 
 		hinted := r.hinted
-		if err != nil || r.follower.following { // A hint must not end a backoff, and the log needs none.
+		if err != nil || r.logReader.following { // A hint must not end a backoff, and the log needs none.
 			hinted = nil
 		}
 		if r.wait(ctx, delay, r.written, hinted) {
@@ -123,7 +123,7 @@ func (r *reader) clearForSending(ctx context.Context, found page) error {
 // PostgreSQL is recovering from the crash of one of its processes. That can set the sequence back.
 // The relay would not notice it otherwise, because the server keeps its start time.
 func (r *reader) forgetPosition() {
-	r.follower.leave()
+	r.logReader.leave()
 	r.horizon, r.behind, r.torn = position.Horizon{}, false, false
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
@@ -156,9 +156,9 @@ func (r *reader) wait(ctx context.Context, d time.Duration, written, hinted sign
 func (r *reader) wakeDelay() time.Duration {
 	gathering := time.Until(r.pollInterval.gatherUntil)
 	switch {
-	case !r.follower.hasEngine():
+	case !r.logReader.hasEngine():
 		return gathering
-	case r.follower.following:
+	case r.logReader.following:
 		return 0
 	}
 	// The engine, which reads PostgreSQL's log, wakes the reader at each commit. That is too often for

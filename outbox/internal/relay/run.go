@@ -91,7 +91,7 @@ func (r *run) publish(ctx, attempts context.Context) (refusal error) {
 	leasing.Go(func() { r.keeper.run(ctx, work) })
 	leasing.Go(func() { r.listener.run(ctx) })
 	leasing.Go(func() { r.hints.run(ctx) })
-	leasing.Go(func() { r.reader.follower.runEngine(ctx) })
+	leasing.Go(func() { r.reader.logReader.runEngine(ctx) })
 	purging.Go(func() { r.cfg.Purge(ctx) })
 	recording.Go(func() { r.recorder.run(work) })
 	r.sender.work = sending

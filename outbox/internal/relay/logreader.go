@@ -18,7 +18,7 @@ const (
 	joinPoll = 100 * time.Millisecond
 )
 
-// follower decides whether the reader finds new events through PostgreSQL's log, or by polling the
+// logReader decides whether the reader finds new events through PostgreSQL's log, or by polling the
 // table. An engine (package replication) reads the log, and puts each commit into a queue, the
 // feed. Without an engine, the reader always polls.
 //
@@ -36,7 +36,7 @@ const (
 //  3. It reads the table to its end.
 //
 // Reading the log does not advance the reader's position in the table, so the reader may poll at any time.
-type follower struct {
+type logReader struct {
 	*env
 	state *state
 	feed  *commitlog.Feed // feed is nil without an engine.
@@ -51,82 +51,82 @@ type follower struct {
 	unseen []announcement
 }
 
-func newFollower(env *env, shared *state, written signal) *follower {
-	f := &follower{env: env, state: shared}
+func newLogReader(env *env, shared *state, written signal) *logReader {
+	l := &logReader{env: env, state: shared}
 	if env.cfg.Engine != nil {
-		f.feed = commitlog.NewFeed(written.send)
+		l.feed = commitlog.NewFeed(written.send)
 	}
-	return f
+	return l
 }
 
-func (f *follower) hasEngine() bool { return f.feed != nil }
+func (l *logReader) hasEngine() bool { return l.feed != nil }
 
 // runEngine fills the feed until ctx ends. It runs beside the reader's goroutine.
-func (f *follower) runEngine(ctx context.Context) {
-	if f.hasEngine() {
-		f.cfg.Engine.Follow(ctx, commitlog.Source{
-			Pool: f.db.pool.Pool, Schema: f.cfg.Schema, Timeout: f.cfg.StatementTimeout, Feed: f.feed, Logger: f.log,
+func (l *logReader) runEngine(ctx context.Context) {
+	if l.hasEngine() {
+		l.cfg.Engine.Follow(ctx, commitlog.Source{
+			Pool: l.db.pool.Pool, Schema: l.cfg.Schema, Timeout: l.cfg.StatementTimeout, Feed: l.feed, Logger: l.log,
 		})
 	}
 }
 
 // readsLog decides whether a poll reads the log. It leaves the log if the feed has missed a commit.
-func (f *follower) readsLog() bool {
-	if !f.hasEngine() {
+func (l *logReader) readsLog() bool {
+	if !l.hasEngine() {
 		return false
 	}
-	if !f.feed.Intact() {
-		f.leave()
+	if !l.feed.Intact() {
+		l.leave()
 	}
-	return f.following && time.Since(f.swept) < sweepPolls*f.cfg.Poll
+	return l.following && time.Since(l.swept) < sweepPolls*l.cfg.Poll
 }
 
 // leave makes the reader poll, and takes step 1.
-func (f *follower) leave() {
-	if !f.hasEngine() {
+func (l *logReader) leave() {
+	if !l.hasEngine() {
 		return
 	}
-	if reconnected := f.feed.Restart(); reconnected { // After a failover, rows may be pending at any position.
-		f.state.mu.Lock()
-		f.state.position.Rewind(0)
-		f.state.mu.Unlock()
+	if reconnected := l.feed.Restart(); reconnected { // After a failover, rows may be pending at any position.
+		l.state.mu.Lock()
+		l.state.position.Rewind(0)
+		l.state.mu.Unlock()
 	}
-	f.restarted = time.Now()
-	f.listed, f.awaited, f.unseen = false, nil, nil
-	f.setFollowing(false)
+	l.restarted = time.Now()
+	l.listed, l.awaited, l.unseen = false, nil, nil
+	l.setFollowing(false)
 }
 
 // awaitWriters takes step 2, without blocking. horizon has the reader's list of the open transactions that
 // write to the outbox, and movedAt is when the reader last refreshed that list. A list from before step 1 is
 // ignored, because it may lack a transaction that has begun since. The reader calls awaitWriters after the
 // refresh, and before it reads the table.
-func (f *follower) awaitWriters(horizon *position.Horizon, movedAt time.Time) {
-	if !f.hasEngine() || !movedAt.After(f.restarted) {
+func (l *logReader) awaitWriters(horizon *position.Horizon, movedAt time.Time) {
+	if !l.hasEngine() || !movedAt.After(l.restarted) {
 		return
 	}
-	if !f.listed {
-		f.listed, f.awaited = true, horizon.Writers()
+	if !l.listed {
+		l.listed, l.awaited = true, horizon.Writers()
 	}
-	f.awaited = slices.DeleteFunc(f.awaited, func(writer string) bool { return !horizon.IsOpen(writer) })
+	l.awaited = slices.DeleteFunc(l.awaited, func(writer string) bool { return !horizon.IsOpen(writer) })
 }
 
 // join takes step 3 after a read of the table. It returns the delay before the
 // next poll, which is at most delay.
-func (f *follower) join(found progress, delay time.Duration) time.Duration {
+func (l *logReader) join(found progress, delay time.Duration) time.Duration {
 	switch {
-	case !f.hasEngine() || !f.feed.Intact():
+	case !l.hasEngine() || !l.feed.Intact():
 		return delay
 	case found.more: // The table has a backlog, so the steps begin again.
-		f.leave()
-	case f.listed && len(f.awaited) == 0:
-		f.swept = time.Now()
-		f.setFollowing(true)
+		l.leave()
+	case l.listed && len(l.awaited) == 0:
+		l.swept = time.Now()
+		l.setFollowing(true)
 		return 0
 	}
 	return min(delay, joinPoll)
 }
 
-func (f *follower) setFollowing(following bool) {
-	f.following = following
-	f.counters.followsLog.Store(following)
+func (l *logReader) setFollowing(following bool) {
+	l.following = following
+	l.counters.followsLog.Store(following)
 }
