@@ -16,7 +16,7 @@ func (in *Inbox) admitSource(src handler.Source) error {
 	if err := in.checkOrder(src); err != nil {
 		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
 	}
-	in.follower.hasSource.Store(true)
+	in.orderAdopter.hasSource.Store(true)
 	return nil
 }
 

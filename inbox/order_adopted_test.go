@@ -26,8 +26,8 @@ func (b *testBundle) startWith(t *testing.T, ordering inbox.Ordering) {
 	require.NoError(t, b.Inbox(t, effect, inbox.Config{Ordering: ordering}).Ready(t.Context()))
 }
 
-// follower returns a started process without a source and without an ordering, and its log.
-func (b *testBundle) follower(t *testing.T, h handler.Func, cfg inbox.Config) (*inbox.Inbox, *testkit.Log) {
+// adopter returns a started process without a source and without an ordering, and its log.
+func (b *testBundle) adopter(t *testing.T, h handler.Func, cfg inbox.Config) (*inbox.Inbox, *testkit.Log) {
 	t.Helper()
 	log := &testkit.Log{}
 	cfg.Logger = log.Logger(slog.LevelInfo)
@@ -68,11 +68,11 @@ func TestAdoptedOrdering_AtARestart(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			_, firstLog := b.follower(t, effect, tt.cfg)
+			_, firstLog := b.adopter(t, effect, tt.cfg)
 			require.False(t, firstLog.Has(adopted))
 			b.blockKey(t, tt.ordering)
 
-			in, log := b.follower(t, effect, tt.cfg)
+			in, log := b.adopter(t, effect, tt.cfg)
 
 			require.True(t, log.Has(adopted, "ordering="+tt.ordering.String()))
 			requireOutcome(t, in, keyed("webhook", "k"), handler.Stored)
@@ -91,7 +91,7 @@ func TestAdoptedOrdering_RecordsItsRetention(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in, _ := b.follower(t, effect, inbox.Config{})
+	in, _ := b.adopter(t, effect, inbox.Config{})
 	b.startWith(t, inbox.Strict)
 
 	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
@@ -106,7 +106,7 @@ func TestAdoptedOrdering_WhileWorking(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in, log := b.follower(t, effect, inbox.Config{})
+	in, log := b.adopter(t, effect, inbox.Config{})
 	works(t, in)
 	b.awaitPoll(t, in)
 
@@ -163,7 +163,7 @@ func TestAdoptedOrdering_OnlyStoring(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in, log := b.follower(t, effect, inbox.Config{})
+	in, log := b.adopter(t, effect, inbox.Config{})
 	b.blockKey(t, inbox.Strict)
 
 	_, err := in.Store(t.Context(), keyed("webhook", "k"))
@@ -199,13 +199,13 @@ func TestAdoptedOrdering_RowsStoredBefore(t *testing.T) {
 		}
 		return effect(ctx, tx, msg)
 	}
-	before, _ := b.follower(t, h, inbox.Config{})
+	before, _ := b.adopter(t, h, inbox.Config{})
 	for _, id := range ids {
 		_, err := before.Store(t.Context(), keyed(id, "k"))
 		require.NoError(t, err)
 	}
 	b.startWith(t, inbox.Strict)
-	in, _ := b.follower(t, h, inbox.Config{})
+	in, _ := b.adopter(t, h, inbox.Config{})
 
 	works(t, in)
 	testkit.Await(t, "the dead letter", func() bool { return len(b.Letters(t)) == 1 })
@@ -226,7 +226,7 @@ func TestAdoptedOrdering_MessageInFlight(t *testing.T) {
 	b := setup(t)
 	entered, released := make(chan struct{}), make(chan struct{})
 	release := sync.OnceFunc(func() { close(released) })
-	in, log := b.follower(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	in, log := b.adopter(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if msg.ID == "first" {
 			close(entered)
 			<-released
@@ -283,7 +283,7 @@ func TestAdoptedOrdering_SourceComesLater(t *testing.T) {
 
 	b := setup(t)
 	b.blockKey(t, inbox.Strict)
-	in, log := b.follower(t, effect, inbox.Config{})
+	in, log := b.adopter(t, effect, inbox.Config{})
 	requireOutcome(t, in, keyed("webhook", "k"), handler.Stored)
 
 	start(t, in, newScripted())
