@@ -147,7 +147,7 @@ func benchmarks() []benchmark {
 		{"dlq.list_ms", goal.AtMost(300).Published(20).Noisy(), (*bench).letterLists},
 		{"console.page_ms", goal.AtMost(300).Published(272).Noisy(), (*bench).consolePages},
 		{"dlq.replay.vs_stored", goal.AtLeast(0.8).Published(0.72), (*bench).bulkReplay},
-		{"story.show_ms", goal.AtMost(200).Published(89).Noisy(), (*bench).storyShow},
+		{"story.show_ms", goal.AtMost(200).Published(89).Noisy(), (*bench).showHistory},
 		{"outbox.write.vs_insert", goal.AtLeast(0.9).Published(0.97), (*bench).outboxWrite},
 		{"outbox.write.vs_insert_100k", goal.AtLeast(0.9).Published(0.97), large((*bench).outboxWrite)},
 		{"outbox.notify_tax", goal.AtLeast(0.95).Published(0.89), (*bench).notifyTax},

@@ -62,7 +62,7 @@ type payment struct {
 	t      *testing.T
 	random *rand.Rand
 	inbox  *inbox.Inbox
-	story  []string
+	events []string
 
 	operators [2]*visitor
 	tabs      [2][]*page // the pages that each operator has loaded last
@@ -115,11 +115,11 @@ func newPayment(t *testing.T, seed uint64) *payment {
 }
 
 func (p *payment) note(format string, args ...any) {
-	p.story = append(p.story, fmt.Sprintf(format, args...))
+	p.events = append(p.events, fmt.Sprintf(format, args...))
 }
 
 func (p *payment) fail(violation string) {
-	p.t.Errorf("%s, after:\n%s", violation, strings.Join(p.story, "\n"))
+	p.t.Errorf("%s, after:\n%s", violation, strings.Join(p.events, "\n"))
 }
 
 // charge is the network and the provider behind it.
@@ -279,7 +279,7 @@ func (p *payment) fill(o offer) offer {
 		o.values.Set("result", pickOne(p.random, receipt, "another customer's", ""))
 	}
 	if strings.Contains(o.markup, `name="payload"`) {
-		o.values.Set("payload", fmt.Sprintf(`{"edit": %d}`, len(p.story)))
+		o.values.Set("payload", fmt.Sprintf(`{"edit": %d}`, len(p.events)))
 	}
 	if strings.Contains(o.markup, `name="confirm"`) && p.random.IntN(5) > 0 {
 		o.values.Set("confirm", "1")

@@ -204,7 +204,7 @@ func TestHistory_DatesACallAtItsResponse(t *testing.T) {
 
 	ann.get("message?letter=1").press("Discard").press("Reopen").press("Discard")
 	ann.call("evt-1").press("Resolve")
-	story := ann.get("message?letter=1").press("Reopen").says(http.StatusOK, "create-invoice is done").omits("as an operator decided")
+	shown := ann.get("message?letter=1").press("Reopen").says(http.StatusOK, "create-invoice is done").omits("as an operator decided")
 
-	require.Regexp(t, `create-invoice is done.*gave up on.*reopened`, textOf(story.html))
+	require.Regexp(t, `create-invoice is done.*gave up on.*reopened`, textOf(shown.html))
 }

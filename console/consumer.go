@@ -66,7 +66,7 @@ func (c *consumer) backlogUnit() string {
 
 // readConsumers returns all consumers, those with the most dead letters first.
 func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Overview) ([]*consumer, error) {
-	minutes, err := h.stories.Figures(ctx, h.pool, s.Axis.start, time.Minute)
+	minutes, err := h.histories.Figures(ctx, h.pool, s.Axis.start, time.Minute)
 	if err != nil {
 		return nil, err
 	}

@@ -114,7 +114,7 @@ func TestCall_Decisions(t *testing.T) {
 	}
 }
 
-// A message was dead because its call had an unknown outcome, and held up its key. Its story
+// A message was dead because its call had an unknown outcome, and held up its key. Its history
 // and the overview advised a replay, which fails until the call is resolved.
 func TestCall_BeforeAReplay(t *testing.T) {
 	t.Parallel()

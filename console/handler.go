@@ -65,7 +65,7 @@ type Handler struct {
 	repair    dlqjobs.Store
 	outbox    outboxstore.Store
 	calls     callstore.Store
-	stories   history.Store
+	histories history.Store
 	decisions audit.Store
 	concerns  health.Store
 	pauses    consumerpause.Store
@@ -107,7 +107,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		repair:    dlqjobs.New(cfg.Schema).WithCodec(cfg.Codec),
 		outbox:    outboxstore.New(cfg.Schema),
 		calls:     callstore.New(cfg.Schema).WithCodec(cfg.Codec),
-		stories:   history.NewStore(cfg.Schema),
+		histories: history.NewStore(cfg.Schema),
 		decisions: audit.NewStore(cfg.Schema),
 		concerns:  health.NewStore(cfg.Schema),
 		pauses:    consumerpause.NewStore(cfg.Schema),

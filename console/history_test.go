@@ -16,11 +16,11 @@ import (
 	"github.com/semel-go/semel/internal/testkit/consoletest"
 )
 
-var storyRow = regexp.MustCompile(`(?s)<li class="\w*"><span class="when">(.*?)</span>(.*?)</li>`)
+var historyRow = regexp.MustCompile(`(?s)<li class="\w*"><span class="when">(.*?)</span>(.*?)</li>`)
 
 // historyRows returns the time and the text of each row of a history that contains the text.
 func (p *page) historyRows(text string) (times, texts []string) {
-	for _, match := range storyRow.FindAllStringSubmatch(p.html, -1) {
+	for _, match := range historyRow.FindAllStringSubmatch(p.html, -1) {
 		if row := textOf(match[2]); strings.Contains(row, text) {
 			times, texts = append(times, match[1]), append(texts, row)
 		}

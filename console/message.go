@@ -17,11 +17,11 @@ import (
 	"github.com/semel-go/semel/internal/tables/audit"
 )
 
-// This file serves the page of a story: the history of one id or key at all consumers. timeline.go turns its
+// This file serves the page with the history of one id or key at all consumers. timeline.go turns its
 // steps into rows, called moments, with one lane for each consumer.
 
 const (
-	// maxLetterPanels is the number of dead letters whose actions one story shows.
+	// maxLetterPanels is the number of dead letters whose actions one history shows.
 	maxLetterPanels = 4
 
 	// maxOpenMoments is the number of steps that fit on a screen.
@@ -33,22 +33,22 @@ const (
 	digits = "0123456789"
 )
 
-// messageView is the story of a message, a key or an event.
+// messageView is the history of a message, a key or an event.
 type messageView struct {
 	*frame
-	Subject string // the id or key whose story is shown
-	Story   *history.Story
+	Subject string // the id or key whose history is shown
+	History *history.History
 	Summary summary
 	Lanes   int // the number of columns in the timeline: see timeline.go
 	Moments []*moment
-	Panels  []*letterPanel // the story's dead letters, with their buttons
+	Panels  []*letterPanel // the history's dead letters, with their buttons
 
 	// Guessed is set if Subject is a key that ends in the typed number. Similar
 	// lists further such keys.
 	Guessed bool
 	Similar []string
 
-	// AggregateType is set if the operator has narrowed the story to the aggregate of this type.
+	// AggregateType is set if the operator has narrowed the history to the aggregate of this type.
 	AggregateType string
 
 	// Letter is the dead letter whose id was typed, or 0.
@@ -56,24 +56,24 @@ type messageView struct {
 }
 
 // Found reports whether anything is known about the subject.
-func (v *messageView) Found() bool { return !v.Story.IsEmpty() || len(v.Panels) > 0 }
+func (v *messageView) Found() bool { return !v.History.IsEmpty() || len(v.Panels) > 0 }
 
-// IsLong reports whether the story has several messages, and more steps than fit on a screen. The page then
+// IsLong reports whether the history has several messages, and more steps than fit on a screen. The page then
 // shows its table of messages, and the steps only on demand.
 func (v *messageView) IsLong() bool {
-	return len(v.Story.Messages) > 1 && len(v.Moments) > maxOpenMoments
+	return len(v.History.Messages) > 1 && len(v.Moments) > maxOpenMoments
 }
 
-// Quarantined returns the first quarantined events. A long story hides its steps, so the page names these at
+// Quarantined returns the first quarantined events. A long history hides its steps, so the page names these at
 // its top.
 func (v *messageView) Quarantined() []history.Event {
-	events := slices.DeleteFunc(slices.Clone(v.Story.Events), func(e history.Event) bool { return e.State != "quarantined" })
+	events := slices.DeleteFunc(slices.Clone(v.History.Events), func(e history.Event) bool { return e.State != "quarantined" })
 	return events[:min(len(events), maxLetterPanels)]
 }
 
-// HasCalls reports whether a message of the story has a recorded call to an external provider.
+// HasCalls reports whether a message of the history has a recorded call to an external provider.
 func (v *messageView) HasCalls() bool {
-	return slices.ContainsFunc(v.Story.Messages, func(m history.Message) bool { return len(m.Calls) > 0 })
+	return slices.ContainsFunc(v.History.Messages, func(m history.Message) bool { return len(m.Calls) > 0 })
 }
 
 // Accounts counts the accounts whose name contains the search text. An account is a circuit breaker for
@@ -117,44 +117,44 @@ func (h *Handler) messagePage(ctx context.Context, r *request) (err error) {
 	if err := h.addPanels(ctx, v, chosen); err != nil {
 		return err
 	}
-	v.Summary = summarize(v.Story)
-	v.Moments, v.Lanes = momentsOf(v.Story)
+	v.Summary = summarize(v.History)
+	v.Moments, v.Lanes = momentsOf(v.History)
 	if slices.ContainsFunc(v.Panels, func(p *letterPanel) bool { return p.State == dlq.Replaying }) {
 		r.Refresh = refreshQuickly
 	}
 	return r.show("message", v)
 }
 
-// findByLetter sets the story that includes a dead letter. It prefers the story of the letter's key. If the
-// key has many messages, its story may be cut off before this letter, so findByLetter then tries the message's
-// id. If neither story has the letter, it sets an empty one.
+// findByLetter sets the history that includes a dead letter. It prefers the history of the letter's key. If the
+// key has many messages, its history may be cut off before this letter, so findByLetter then tries the message's
+// id. If neither history has the letter, it sets an empty one.
 func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Letter) error {
 	for _, subject := range []string{string(l.Message.Key), l.Message.ID} {
-		found, err := h.stories.Find(ctx, h.pool, subject)
+		found, err := h.histories.Find(ctx, h.pool, subject)
 		if errors.Is(err, history.ErrBadQuery) {
 			continue
 		} else if err != nil {
 			return err
 		}
 		if slices.Contains(letterIDs(found), l.ID) {
-			v.Subject, v.Story = subject, found
+			v.Subject, v.History = subject, found
 			return nil
 		}
 	}
-	v.Subject, v.Story = cmp.Or(l.Message.ID, "Dead letter "+strconv.FormatInt(l.ID, 10)), &history.Story{}
+	v.Subject, v.History = cmp.Or(l.Message.ID, "Dead letter "+strconv.FormatInt(l.ID, 10)), &history.History{}
 	return nil
 }
 
-// findByQuery sets the story of the search text. It tries the text as typed, then without surrounding
+// findByQuery sets the history of the search text. It tries the text as typed, then without surrounding
 // spaces, and then as the number at the end of a key.
 func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 	for _, subject := range slices.Compact([]string{v.Query, strings.TrimSpace(v.Query)}) {
 		v.Subject = subject
-		v.Story, err = h.stories.Search(ctx, h.pool, v.Subject, v.AggregateType)
+		v.History, err = h.histories.Search(ctx, h.pool, v.Subject, v.AggregateType)
 		if errors.Is(err, history.ErrBadQuery) {
 			return &problem{Status: http.StatusBadRequest, Title: "This cannot be searched", Text: "Type a message id, an event id, a key or a correlation id of at most 1,024 bytes."}
 		}
-		if err != nil || !v.Story.IsEmpty() {
+		if err != nil || !v.History.IsEmpty() {
 			return err
 		}
 	}
@@ -175,7 +175,7 @@ func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 }
 
 // guessKey puts the prefixes of recent keys, such as "order-", before the number, and searches for each
-// result. It tries only prefixes that begin with word. The first match becomes the page's story, and further
+// result. It tries only prefixes that begin with word. The first match becomes the page's history, and further
 // ones are listed as similar.
 func (h *Handler) guessKey(ctx context.Context, v *messageView, word, number string) error {
 	prefixes, err := h.keyPrefixes(ctx)
@@ -184,7 +184,7 @@ func (h *Handler) guessKey(ctx context.Context, v *messageView, word, number str
 	}
 	prefixes = slices.DeleteFunc(prefixes, func(p string) bool { return !strings.HasPrefix(strings.ToLower(p), word) })
 	for _, prefix := range prefixes[:min(len(prefixes), maxGuesses)] {
-		found, err := h.stories.Find(ctx, h.pool, prefix+number)
+		found, err := h.histories.Find(ctx, h.pool, prefix+number)
 		switch {
 		case errors.Is(err, history.ErrBadQuery):
 		case err != nil:
@@ -192,7 +192,7 @@ func (h *Handler) guessKey(ctx context.Context, v *messageView, word, number str
 		case !found.IsEmpty() && v.Guessed:
 			v.Similar = append(v.Similar, prefix+number)
 		case !found.IsEmpty():
-			v.Subject, v.Story, v.Guessed = prefix+number, found, true
+			v.Subject, v.History, v.Guessed = prefix+number, found, true
 		}
 	}
 	return nil
@@ -219,8 +219,8 @@ func (h *Handler) keyPrefixes(ctx context.Context) (prefixes []string, err error
 	return prefixes, err
 }
 
-// letterIDs returns the dead letters of a story, the open ones first.
-func letterIDs(s *history.Story) []int64 {
+// letterIDs returns the dead letters of a history, the open ones first.
+func letterIDs(s *history.History) []int64 {
 	var open, others []int64
 	for i := range s.Messages {
 		for _, l := range s.Messages[i].Letters {
@@ -234,11 +234,11 @@ func letterIDs(s *history.Story) []int64 {
 	return append(open, others...)
 }
 
-// addPanels shows the actions of the chosen letter, or else of the story's letters.
+// addPanels shows the actions of the chosen letter, or else of the history's letters.
 func (h *Handler) addPanels(ctx context.Context, v *messageView, chosen *dlq.Letter) error {
 	letters := []*dlq.Letter{chosen}
 	if chosen == nil {
-		ids := letterIDs(v.Story)
+		ids := letterIDs(v.History)
 		letters = nil
 		for _, id := range ids[:min(len(ids), maxLetterPanels)] {
 			l, err := h.findLetter(ctx, id)
@@ -254,7 +254,7 @@ func (h *Handler) addPanels(ctx context.Context, v *messageView, chosen *dlq.Let
 			return err
 		}
 		if l.State == dlq.Discarded {
-			panel.Note = cmp.Or(panel.Note, noteOfDiscard(v.Story, l.ID))
+			panel.Note = cmp.Or(panel.Note, noteOfDiscard(v.History, l.ID))
 		}
 		v.Panels = append(v.Panels, panel)
 	}
@@ -263,7 +263,7 @@ func (h *Handler) addPanels(ctx context.Context, v *messageView, chosen *dlq.Let
 
 // noteOfDiscard returns the note of a letter's last discard. If a job has discarded the letter, that is the
 // note on the job.
-func noteOfDiscard(s *history.Story, letter int64) (note string) {
+func noteOfDiscard(s *history.History, letter int64) (note string) {
 	for _, e := range s.Timeline() {
 		if e.Kind == history.Decision && e.Detail == string(audit.Discard) && e.Letter == letter {
 			note = e.Note

@@ -70,7 +70,7 @@ func (o *outboxState) addConcerns(concerns []health.Concern) {
 
 func (h *Handler) readOutbox(ctx context.Context, s *snapshot, overview *health.Overview) (*outboxState, error) {
 	status := overview.Outbox.Status
-	steps, err := h.stories.OutboxFigures(ctx, h.pool, s.Axis.start, s.Axis.Step)
+	steps, err := h.histories.OutboxFigures(ctx, h.pool, s.Axis.start, s.Axis.Step)
 	if err != nil {
 		return nil, err
 	}

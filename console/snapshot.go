@@ -74,7 +74,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 		r = fittingRange(overview.At, startOf(overview.Concerns))
 	}
 	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At, r), read: time.Now(), Groups: groups, Accounts: state.Accounts()}
-	s.processes, err = h.stories.Processes(ctx, h.pool, s.Now.Add(-restartMemory))
+	s.processes, err = h.histories.Processes(ctx, h.pool, s.Now.Add(-restartMemory))
 	if err != nil {
 		return nil, err
 	}

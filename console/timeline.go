@@ -8,14 +8,14 @@ import (
 	"github.com/semel-go/semel/internal/operator/history"
 )
 
-// This file draws a story, the history of one id or key, as a timeline. Each consumer has a lane: the column
+// This file draws the history of one id or key as a timeline. Each consumer has a lane: the column
 // in which the markers of its rows stand.
 
 // maxLanes is the number of lanes that the stylesheet draws. Further consumers
 // share the last one.
 const maxLanes = 6
 
-// moment is one row of a story. Its kind is that of a step, or "now" for the
+// moment is one row of a history. Its kind is that of a step, or "now" for the
 // state of an unfinished message or event.
 type moment struct {
 	history.Entry
@@ -106,10 +106,10 @@ func (m *moment) needsOperator() bool {
 	return m.Message.State == "dead"
 }
 
-// momentsOf returns the rows of a story and the number of its lanes. The failed attempts of a message share
+// momentsOf returns the rows of a history and the number of its lanes. The failed attempts of a message share
 // one row, until the message dies or an operator decides on it. At the end, each unfinished message or event
 // gets a row with its current state.
-func momentsOf(s *history.Story) (moments []*moment, lanes int) {
+func momentsOf(s *history.History) (moments []*moment, lanes int) {
 	var consumers []string
 	add := func(e history.Entry) *moment {
 		var consumer string // events without a message share a lane
@@ -153,7 +153,7 @@ func momentsOf(s *history.Story) (moments []*moment, lanes int) {
 	return moments, min(max(len(consumers), 1), maxLanes)
 }
 
-// summary sorts the consumers of a story by the states of their messages. A consumer with a dead message is
+// summary sorts the consumers of a history by the states of their messages. A consumer with a dead message is
 // not listed as waiting, and it is listed as handled only if it is in no other list.
 type summary struct {
 	Dead, Waiting, Discarded, Handled []string
@@ -162,7 +162,7 @@ type summary struct {
 	Unpublished, Quarantined, DiscardedEvents int
 }
 
-func summarize(s *history.Story) summary {
+func summarize(s *history.History) summary {
 	var sum summary
 	for i := range s.Messages {
 		m, list := &s.Messages[i], &sum.Waiting

@@ -130,7 +130,7 @@ func (s *scheduler) interceptClock(h handler.Func) handler.Func {
 // tick handles a clock that is due.
 func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *handler.Message) error {
 	// A timer inherits the trace and correlation id of the message that sets it. The empty cause prevents that,
-	// or all runs would form one trace and one story.
+	// or all runs would form one trace and one history.
 	ctx = handler.WithCause(ctx, &handler.Cause{})
 
 	// An operator can reopen the dead letter of a clock that a newer clock has replaced. The old clock must then

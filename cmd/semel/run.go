@@ -104,7 +104,7 @@ func root() command {
 func commands() []command {
 	return []command{
 		{name: "status", section: looking, synopsis: " [flags]", summary: "Show the overview: issues, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
-		{name: "show", section: looking, synopsis: " ID [flags]", summary: "Show what happened to a message, an event or a key, across all consumers.", note: storyNote, exits: storyCodes(), declare: showStory},
+		{name: "show", section: looking, synopsis: " ID [flags]", summary: "Show what happened to a message, an event or a key, across all consumers.", note: historyNote, exits: historyCodes(), declare: showHistory},
 		{name: "check", section: looking, synopsis: " [flags]", summary: "Report by exit code whether any action is required.", note: checkNote, exits: monitorCodes("no action is required, or no limit is exceeded", "action is required, or a limit is exceeded"), declare: check},
 		{name: "doctor", section: looking, synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", note: doctorNote, exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
 		{name: "console", section: looking, synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote + probesNote, exits: serverCodes(), declare: serveConsole},

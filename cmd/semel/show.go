@@ -19,18 +19,18 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// semel show prints a story: the history of one id or key at all consumers.
+// semel show prints the history of one id or key at all consumers.
 
-const storyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id, a timer's name
+const historyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id, a timer's name
 or the idempotency key of a request or a call. A webhook is also found without the prefix of its preset.
 Put -- before an ID that begins with a dash.
 Payloads and responses are never printed.`
 
-func storyCodes() exitCodes {
+func historyCodes() exitCodes {
 	return exitCodes{zero: "the ID was found", one: "nothing was found, or the command failed"}
 }
 
-func showStory(c *invocation) runFunc {
+func showHistory(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
@@ -41,18 +41,18 @@ func showStory(c *invocation) runFunc {
 			return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(c.args))
 		}
 		return c.withDatabase(ctx, func(conn *pgx.Conn) error {
-			s, err := findStory(ctx, conn, c.schema, c.args[0], *aggregateType)
+			s, err := findHistory(ctx, conn, c.schema, c.args[0], *aggregateType)
 			switch {
 			case errors.Is(err, history.ErrBadQuery):
 				return c.usage("%s", err)
 			case err != nil:
 				return err
 			case *asJSON:
-				err = output.JSON(c.stdout, wholeStory(s))
+				err = output.JSON(c.stdout, wholeHistory(s))
 			case len(s.Messages) > maxDetailed && !*details && output.IsTerminal(c.stdout):
-				err = printStoryTable(c.stdout, s)
+				err = printHistoryTable(c.stdout, s)
 			default:
-				printStory(c.stdout, s)
+				printHistory(c.stdout, s)
 			}
 			if err == nil && s.IsEmpty() {
 				return fmt.Errorf("nothing found for %.64q: %s%s", input.Masked(c.args[0]), activity.WhyNotFound, activity.PrefixHint(c.args[0]))
@@ -62,8 +62,8 @@ func showStory(c *invocation) runFunc {
 	}
 }
 
-// findStory reads one snapshot, so that a message cannot move between two queries.
-func findStory(ctx context.Context, conn *pgx.Conn, schemaName, id, aggregateType string) (s *history.Story, err error) {
+// findHistory reads one snapshot, so that a message cannot move between two queries.
+func findHistory(ctx context.Context, conn *pgx.Conn, schemaName, id, aggregateType string) (s *history.History, err error) {
 	if err := schema.Check(ctx, conn, schemaName); err != nil {
 		return nil, err
 	}
@@ -74,18 +74,18 @@ func findStory(ctx context.Context, conn *pgx.Conn, schemaName, id, aggregateTyp
 	return s, err
 }
 
-func wholeStory(s *history.Story) output.Object {
-	o := output.Object{"messages": output.Objects(s.Messages, storyMessage), "events": output.Objects(s.Events, storyEvent), "limits": append([]string{}, s.Limits...)}
+func wholeHistory(s *history.History) output.Object {
+	o := output.Object{"messages": output.Objects(s.Messages, historyMessage), "events": output.Objects(s.Events, historyEvent), "limits": append([]string{}, s.Limits...)}
 	if len(s.Requests) > 0 {
-		o["requests"] = output.Objects(s.Requests, storyRequest)
+		o["requests"] = output.Objects(s.Requests, historyRequest)
 	}
 	return o
 }
 
-func storyMessage(m history.Message) output.Object {
+func historyMessage(m history.Message) output.Object {
 	o := output.Object{
 		"consumer": m.Consumer, "id": m.ID, "state": m.State,
-		"steps": output.Objects(m.Steps, storyStep), "dead_letters": output.Objects(m.Letters, storyLetter), "calls": output.Objects(m.Calls, storyCall),
+		"steps": output.Objects(m.Steps, historyStep), "dead_letters": output.Objects(m.Letters, historyLetter), "calls": output.Objects(m.Calls, historyCall),
 	}
 	if m.Mismatch {
 		o["mismatch"], o["claimed_as"] = true, m.ClaimedAs
@@ -105,7 +105,7 @@ func storyMessage(m history.Message) output.Object {
 	return o
 }
 
-func storyStep(s history.Step) output.Object {
+func historyStep(s history.Step) output.Object {
 	o := output.Object{"kind": s.Kind}
 	o.PutTime("at", s.At)
 	o.PutText("detail", s.Detail)
@@ -122,7 +122,7 @@ func storyStep(s history.Step) output.Object {
 	return o
 }
 
-func storyLetter(l history.Letter) output.Object {
+func historyLetter(l history.Letter) output.Object {
 	o := output.Object{"id": l.ID, "reason": l.Reason, "state": l.State, "attempts": l.Attempts, "copies": l.Copies}
 	o.PutText("owner", l.Owner)
 	o.PutText("error", l.Error)
@@ -134,7 +134,7 @@ func storyLetter(l history.Letter) output.Object {
 	return o
 }
 
-func storyCall(c history.Call) output.Object {
+func historyCall(c history.Call) output.Object {
 	o := output.Object{"step": c.Step, "state": c.State, "idempotency_key": c.IdempotencyKey, "attempts": c.Attempts}
 	o.PutText("error", c.Error)
 	o.PutText("resolved_by", c.ResolvedBy)
@@ -143,10 +143,10 @@ func storyCall(c history.Call) output.Object {
 	return o
 }
 
-func storyEvent(e history.Event) output.Object {
+func historyEvent(e history.Event) output.Object {
 	o := output.Object{
 		"id": e.ID, "type": e.Type, "aggregate_type": e.AggregateType, "aggregate_id": e.AggregateID,
-		"state": e.State, "attempts": e.Attempts, "steps": output.Objects(e.Steps, storyStep),
+		"state": e.State, "attempts": e.Attempts, "steps": output.Objects(e.Steps, historyStep),
 	}
 	o.PutText("correlation_id", e.CorrelationID)
 	o.PutText("causation_id", e.CausationID)
@@ -158,8 +158,8 @@ func storyEvent(e history.Event) output.Object {
 	return o
 }
 
-// printStory prints a paragraph for each request, message and event: its state, its names, its steps.
-func printStory(w io.Writer, s *history.Story) {
+// printHistory prints a paragraph for each request, message and event: its state, its names, its steps.
+func printHistory(w io.Writer, s *history.History) {
 	separator := ""
 	heading := func(format string, texts ...string) {
 		fmt.Fprintf(w, "%s%s\n", separator, cleanf(format, texts...))

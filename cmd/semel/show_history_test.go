@@ -117,7 +117,7 @@ func TestShow_ExtraRunOfASchedule(t *testing.T) {
 	_, id, found := strings.Cut(report, "extra run: semel show '")
 	require.True(t, found, report)
 	id, _, _ = strings.Cut(id, "'")
-	story := mustRun(t, s.DB, "show", id)
-	require.Regexp(t, `(?s)started the extra run fees@.*message fees@\S+ at "fees": dead`, story)
-	require.NotContains(t, story, "payouts")
+	shown := mustRun(t, s.DB, "show", id)
+	require.Regexp(t, `(?s)started the extra run fees@.*message fees@\S+ at "fees": dead`, shown)
+	require.NotContains(t, shown, "payouts")
 }

@@ -12,8 +12,8 @@ import (
 // A request is one that the service's own API has answered under an Idempotency-Key; see package idempotency.
 // semel show finds it by that key.
 
-// storyRequest returns the JSON form of a request.
-func storyRequest(r history.Request) output.Object {
+// historyRequest returns the JSON form of a request.
+func historyRequest(r history.Request) output.Object {
 	o := output.Object{"api": r.API, "idempotency_key": r.Key, "route": r.Route, "status": r.Status, "response_bytes": r.Size}
 	o.PutText("scope", r.Scope)
 	o.PutText("key_id", r.KeyID)

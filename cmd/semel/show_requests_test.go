@@ -25,8 +25,8 @@ func TestShow_Requests(t *testing.T) {
 
 	text, asJSON := mustRun(t, operator, "show", "8e03978e"), mustRun(t, operator, "show", "8e03978e", "-json")
 
-	requireGolden(t, "story_requests.txt", text)
-	requireGolden(t, "story_requests.json", asJSON)
+	requireGolden(t, "history_requests.txt", text)
+	requireGolden(t, "history_requests.json", asJSON)
 	require.NotContains(t, text+asJSON, "secret")
 }
 

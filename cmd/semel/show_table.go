@@ -14,10 +14,10 @@ import (
 // maxDetailed is the number of messages whose steps fit on a screen.
 const maxDetailed = 5
 
-// printStoryTable is the short form of semel show, with one row for each message. A terminal gets it for more
+// printHistoryTable is the short form of semel show, with one row for each message. A terminal gets it for more
 // than maxDetailed messages, as when the operator searches for a customer's key. It shows only the events
 // that have failed or were discarded.
-func printStoryTable(w io.Writer, s *history.Story) error {
+func printHistoryTable(w io.Writer, s *history.History) error {
 	t := output.NewTable(w, "FIRST SEEN", "CONSUMER", "MESSAGE", "OUTCOME", "CALLS")
 	for _, m := range s.Messages {
 		var first string
@@ -33,6 +33,6 @@ func printStoryTable(w io.Writer, s *history.Story) error {
 	err := t.Flush()
 	fmt.Fprintf(w, "\n-details adds the steps of each, %s and %s\n", display.Count(len(s.Events), "event"), display.Count(len(s.Requests), "request"))
 	troubled := slices.DeleteFunc(slices.Clone(s.Events), func(e history.Event) bool { return !e.IsTroubled() })
-	printStory(w, &history.Story{Events: troubled, AggregateTypes: s.AggregateTypes, Limits: s.Limits})
+	printHistory(w, &history.History{Events: troubled, AggregateTypes: s.AggregateTypes, Limits: s.Limits})
 	return err
 }

@@ -49,8 +49,8 @@ func TestShow(t *testing.T) {
 	operator := asRole(t, db, "-operator")
 
 	text, asJSON := mustRun(t, operator, "show", "req-8f2c"), mustRun(t, operator, "show", "req-8f2c", "-json")
-	requireGolden(t, "story.txt", text)
-	requireGolden(t, "story.json", asJSON)
+	requireGolden(t, "history.txt", text)
+	requireGolden(t, "history.json", asJSON)
 	require.NotContains(t, text+asJSON, "secret")
 
 	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET attempts = 2`)
@@ -101,8 +101,8 @@ func TestShow_DeadTimer(t *testing.T) {
 	require.NoError(t, err)
 	operator := asRole(t, db, "-operator")
 
-	requireGolden(t, "story_timer.txt", mustRun(t, operator, "show", "evt_1"))
-	requireGolden(t, "story_timer.json", mustRun(t, operator, "show", "evt_1", "-json"))
+	requireGolden(t, "history_timer.txt", mustRun(t, operator, "show", "evt_1"))
+	requireGolden(t, "history_timer.json", mustRun(t, operator, "show", "evt_1", "-json"))
 	require.Regexp(t, "timer name +renew:cus_1\n", mustRun(t, db, "dlq", "show", "1"))
 	require.Contains(t, mustRun(t, db, "dlq", "list", "-json"), `"timer_name": "renew:cus_1"`)
 }

@@ -120,19 +120,19 @@ func (c *checker) verdict() verdict {
 	for i, m := range c.fates {
 		switch most := c.mostEffects(m); {
 		case !c.isAccountedFor(m):
-			return verdict{lost, c.story(m)}
+			return verdict{lost, c.describe(m)}
 		case len(c.effects[m.Name]) > most, c.works[m.Name] > most+c.sharedCalls(m):
-			return verdict{doubled, c.story(m)}
+			return verdict{doubled, c.describe(m)}
 		case c.ranNeedlessly(m):
-			return verdict{needlessCall, c.story(m)}
+			return verdict{needlessCall, c.describe(m)}
 		case c.missedItsEdit(m):
-			return verdict{altered, "its edit was ignored: " + c.story(m)}
+			return verdict{altered, "its edit was ignored: " + c.describe(m)}
 		case c.hasOpenLetter(m) && c.allLives(period{to: never}, routesLetters) && !slices.Contains(c.routed, m.Name):
-			return verdict{notRouted, c.story(m)}
+			return verdict{notRouted, c.describe(m)}
 		}
 		for _, later := range c.fates[i+1:] {
 			if broken := c.compare(m, later); broken != "" {
-				return verdict{broken, c.story(m) + "\n" + c.story(later)}
+				return verdict{broken, c.describe(m) + "\n" + c.describe(later)}
 			}
 		}
 	}
@@ -332,13 +332,13 @@ func (c *checker) allLives(p period, is func(*life) bool) bool {
 	return !slices.ContainsFunc(c.lives, func(l *life) bool { return l.overlaps(p) && !is(l) })
 }
 
-// story describes a message for a verdict.
-func (c *checker) story(m *fate) string {
-	story := fmt.Sprintf("%s\n  effects: %+v, works of the provider: %d, failed runs: %d, letters: %q, discarded on days: %v",
+// describe returns the facts of a message for a verdict.
+func (c *checker) describe(m *fate) string {
+	text := fmt.Sprintf("%s\n  effects: %+v, works of the provider: %d, failed runs: %d, letters: %q, discarded on days: %v",
 		m.sent, c.effects[m.Name], c.works[m.Name], m.failures, m.reasons, m.discardDays)
 	for _, h := range m.handovers[:min(len(m.handovers), 8)] {
-		story += fmt.Sprintf("\n  moment %d, day %d: given to %s of a process with %q, redelivered: %t",
+		text += fmt.Sprintf("\n  moment %d, day %d: given to %s of a process with %q, redelivered: %t",
 			h.at, h.day, cmp.Or(h.way, "Run"), h.to.settings, h.redelivered)
 	}
-	return story
+	return text
 }

@@ -49,29 +49,29 @@ type DB interface {
 
 // Store reads the state of one schema. It is safe for concurrent use.
 type Store struct {
-	limit   int64 // the number of rows at which a count stops
-	sql     sqlfiles.Set
-	letters dlqstore.Store
-	inbox   inboxstore.Store
-	outbox  outboxstore.Store
-	blocked blockedkeys.Finder
-	losses  lostcommits.Store
-	pauses  consumerpause.Store
-	stories history.Store
+	limit     int64 // the number of rows at which a count stops
+	sql       sqlfiles.Set
+	letters   dlqstore.Store
+	inbox     inboxstore.Store
+	outbox    outboxstore.Store
+	blocked   blockedkeys.Finder
+	losses    lostcommits.Store
+	pauses    consumerpause.Store
+	histories history.Store
 }
 
 // NewStore returns the store of a schema, whose name must be valid and not empty. It does no I/O.
 func NewStore(schemaName string) Store {
 	return Store{
-		limit:   maxCounted,
-		sql:     sqlfiles.Load(queryFiles, schemaName),
-		letters: dlqstore.New(schemaName),
-		inbox:   inboxstore.New(schemaName),
-		outbox:  outboxstore.New(schemaName),
-		blocked: blockedkeys.NewFinder(schemaName),
-		losses:  lostcommits.NewStore(schemaName),
-		pauses:  consumerpause.NewStore(schemaName),
-		stories: history.NewStore(schemaName),
+		limit:     maxCounted,
+		sql:       sqlfiles.Load(queryFiles, schemaName),
+		letters:   dlqstore.New(schemaName),
+		inbox:     inboxstore.New(schemaName),
+		outbox:    outboxstore.New(schemaName),
+		blocked:   blockedkeys.NewFinder(schemaName),
+		losses:    lostcommits.NewStore(schemaName),
+		pauses:    consumerpause.NewStore(schemaName),
+		histories: history.NewStore(schemaName),
 	}
 }
 
@@ -214,7 +214,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 		return fmt.Errorf("find the processes of consumers: %w", err)
 	}
 	since := r.state.At.Add(-lookBack)
-	outages, err := r.stories.Pauses(ctx, r.db, since) // package history calls an outage a pause
+	outages, err := r.histories.Pauses(ctx, r.db, since) // package history calls an outage a pause
 	if err != nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 		c := r.consumer(p.Consumer)
 		c.Outages = append(c.Outages, p)
 	}
-	minutes, err := r.stories.Figures(ctx, r.db, since, time.Minute)
+	minutes, err := r.histories.Figures(ctx, r.db, since, time.Minute)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func (b *testBundle) flush(t *testing.T) {
 	}
 }
 
-func (b *testBundle) find(t *testing.T, id string) *history.Story {
+func (b *testBundle) find(t *testing.T, id string) *history.History {
 	t.Helper()
 	b.flush(t)
 	s, err := b.store.Find(t.Context(), b.Pool, id)
@@ -90,7 +90,7 @@ func paid(id string) *handler.Message {
 }
 
 // states returns "consumer id state" for each message.
-func states(s *history.Story) (lines []string) {
+func states(s *history.History) (lines []string) {
 	for _, m := range s.Messages {
 		lines = append(lines, m.Consumer+" "+m.ID+" "+m.State)
 	}
@@ -98,7 +98,7 @@ func states(s *history.Story) (lines []string) {
 }
 
 // timeline returns a line for each entry, without its time.
-func timeline(s *history.Story) (lines []string) {
+func timeline(s *history.History) (lines []string) {
 	for _, e := range s.Timeline() {
 		subject := "outbox"
 		if e.Message != nil {

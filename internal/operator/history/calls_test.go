@@ -10,7 +10,7 @@ import (
 )
 
 // A call was started and its message was then processed, so no attempt will finish the call.
-// The list of calls showed it as unknown, and the message's story as started.
+// The list of calls showed it as unknown, and the message's history as started.
 func TestFind_CallThatNoAttemptWillFinish(t *testing.T) {
 	t.Parallel()
 

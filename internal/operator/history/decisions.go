@@ -14,11 +14,11 @@ func (f *finder) readDecisions(ctx context.Context) error {
 	s := Step{Kind: Decision}
 	targets := []any{utc{&s.At}, &s.Detail, &s.Note, &s.By, &s.Letter}
 	err := f.eachOfTrails(ctx, f.found, f.sql("decisions"), "decisions", targets, func(t *trail) { f.addDecision(t, s) })
-	if err != nil || len(f.story.Events) == 0 {
+	if err != nil || len(f.history.Events) == 0 {
 		return err
 	}
 	var ids []string
-	for _, e := range f.story.Events {
+	for _, e := range f.history.Events {
 		ids = append(ids, e.ID)
 	}
 	var event, row int // the event's position in ids, and the decision's number at that event, both from 1
@@ -27,7 +27,7 @@ func (f *finder) readDecisions(ctx context.Context) error {
 			f.limit("An event has more than %d decisions: the rest are not shown.", maxPerMessage)
 			return
 		}
-		e := &f.story.Events[event-1]
+		e := &f.history.Events[event-1]
 		e.Steps = append(e.Steps, s)
 	})
 }

@@ -29,7 +29,7 @@
 //
 // # Two messages with one id
 //
-// A mismatch has a known id and other content. It is a message of its own in the story, with its own
+// A mismatch has a known id and other content. It is a message of its own in the history, with its own
 // attempts and calls. Its replay or discard overwrites the time in the first message's record, so that
 // handling has a time only with inbox.ActivityAll, or if it was a replay too.
 //
@@ -39,16 +39,16 @@
 // # Timers
 //
 // A timer is a message that a consumer handles later. If a handler sets it, that handler's message is its cause.
-// A story has the timers that its messages have set, while these are scheduled, in the inbox
+// A history has the timers that its messages have set, while these are scheduled, in the inbox
 // or among the dead letters. It follows those to their own timers, up to 100 in all.
 // A cancelled timer leaves no trace, and the record of a handled one does not name its cause.
 //
-// A named timer that renews itself stays in the story of its first message and of each renewal.
-// If an operator has run the timer of a schedule, its story also has the extra run that this timer has started.
+// A named timer that renews itself stays in the history of its first message and of each renewal.
+// If an operator has run the timer of a schedule, its history also has the extra run that this timer has started.
 // Any other chain of timers breaks at a handled timer. For example, a message sets timer A, and A's handler
 // sets timer B. The record of the handled A does not name the message, so nothing links B to that message.
 //
-// The story still has the chain's dead timers, if one of the story's messages, timers or events has kept the
+// The history still has the chain's dead timers, if one of the history's messages, timers or events has kept the
 // correlation id. A search for B's name, key or correlation id always finds B. If the first message had no
 // correlation id, its own id serves as one. With inbox.ActivityAll, key and correlation id also find the
 // handled timers.

@@ -8,8 +8,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// This file adds the outbox's events to a story. Its methods are stages of [Store.Find], in find.go.
-// f.text is the search text, and f.limit tells the operator that a part of the story is missing.
+// This file adds the outbox's events to a history. Its methods are stages of [Store.Find], in find.go.
+// f.text is the search text, and f.limit tells the operator that a part of the history is missing.
 
 // The outbox has an index on aggregate id and correlation id only if the user has created the optional
 // ones: see doc.go. Without them, a search reads only this many of the newest events, and of the events
@@ -45,7 +45,7 @@ func (f *finder) matchEvents(ctx context.Context) error {
 		ids = slices.Insert(ids, 0, id.String())
 	}
 	err := f.readEvents(ctx, ids, nil)
-	for _, e := range f.story.Events {
+	for _, e := range f.history.Events {
 		f.consider(e.CausationID) // the message whose handler wrote the event
 		f.consider(e.ID)          // the event itself, as a message at the consumers that received it
 	}
@@ -66,15 +66,15 @@ func (f *finder) readWrittenEvents(ctx context.Context) error {
 }
 
 // readBlockingEvents adds the failed events that the bounds may have left out: those that hold up a pending
-// event of the story, those of the searched aggregate, and those that a found message wrote.
+// event of the history, those of the searched aggregate, and those that a found message wrote.
 func (f *finder) readBlockingEvents(ctx context.Context) error {
 	var types, aggregates, ids []string
-	for i := range f.story.Events {
-		if e := &f.story.Events[i]; e.State == "pending" || f.story.MoreEvents && e.AggregateID == string(f.key) {
+	for i := range f.history.Events {
+		if e := &f.history.Events[i]; e.State == "pending" || f.history.MoreEvents && e.AggregateID == string(f.key) {
 			types, aggregates = append(types, e.AggregateType), append(aggregates, e.AggregateID)
 		}
 	}
-	if len(types) == 0 && !f.story.MoreEvents {
+	if len(types) == 0 && !f.history.MoreEvents {
 		return nil
 	}
 	args := []any{types, aggregates, f.causes(), maxEvents, waitingEvents}
@@ -98,12 +98,12 @@ func (f *finder) readEvents(ctx context.Context, ids, causes []string) error {
 	}
 	return f.each(ctx, f.sql("events"), []any{ids, causes, maxEvents + 1}, targets, func() {
 		switch {
-		case slices.ContainsFunc(f.story.Events, func(known Event) bool { return known.ID == e.ID }): // the story has it already
-		case len(f.story.Events) >= maxEvents && (!e.IsTroubled() || len(f.story.Events) >= 2*maxEvents):
-			f.story.MoreEvents = true
+		case slices.ContainsFunc(f.history.Events, func(known Event) bool { return known.ID == e.ID }): // the history has it already
+		case len(f.history.Events) >= maxEvents && (!e.IsTroubled() || len(f.history.Events) >= 2*maxEvents):
+			f.history.MoreEvents = true
 			f.limit("More events match: at most %d are shown, and any that have failed.", maxEvents)
 		default:
-			f.story.Events = append(f.story.Events, withSteps(e))
+			f.history.Events = append(f.history.Events, withSteps(e))
 		}
 	})
 }

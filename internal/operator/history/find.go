@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
-// The bounds of a search. Queries ask for one row more than a bound, so that the story can say that it is cut.
+// The bounds of a search. Queries ask for one row more than a bound, so that the history can say that it is cut.
 const (
 	maxQueryBytes = 1024
 	maxMessages   = 100
@@ -27,24 +27,24 @@ const (
 // ErrBadQuery is returned by [Store.Find] for an empty id, or one of more than 1,024 bytes.
 var ErrBadQuery = errors.New("invalid search")
 
-// Find returns the story of id: a message id, an event id, a key, an aggregate id or a
+// Find returns the history of id: a message id, an event id, a key, an aggregate id or a
 // correlation id. It may also be the Idempotency-Key of a request, or a timer's name, which
 // finds the latest timer of that name. Find compares exactly. If no message matches, it tries id as a
 // provider's id of a webhook: it puts the default endpoint of each preset of package webhook before id, as
-// in "stripe:evt_1". It then tries id with composed and with combining accents. If nothing matches, the story is empty.
+// in "stripe:evt_1". It then tries id with composed and with combining accents. If nothing matches, the history is empty.
 //
-// The story follows each match one step further. It has the same message at other
+// The history follows each match one step further. It has the same message at other
 // consumers, the events that a message wrote, and the writer and receivers of an event.
 // It also has the timers that a message set: see the package documentation.
-// It is bounded; see [Story.Limits]. It prefers the messages and events that need an operator or were
+// It is bounded; see [History.Limits]. It prefers the messages and events that need an operator or were
 // discarded, and then recent ones. It always has the failed event that blocks one of its events.
 //
 // Find runs several queries. For one consistent view, pass a REPEATABLE READ transaction.
-func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
+func (s Store) Find(ctx context.Context, q Querier, id string) (*History, error) {
 	if err := checkQuery(id, ""); err != nil {
 		return nil, err
 	}
-	var found *Story
+	var found *History
 	forms := []string{id, norm.NFC.String(id), norm.NFD.String(id)}
 	for i, form := range forms {
 		if slices.Contains(forms[:i], form) {
@@ -81,9 +81,9 @@ func (s Store) finder(q Querier, id string) *finder {
 // stage is one part of a search. It builds on the results of the earlier ones.
 type stage = func(context.Context) error
 
-// run returns the story of the rows that the match stages find for the search text. The follow stages go from
+// run returns the history of the rows that the match stages find for the search text. The follow stages go from
 // the found messages to their timers.
-func (f *finder) run(ctx context.Context, match ...stage) (*Story, error) {
+func (f *finder) run(ctx context.Context, match ...stage) (*History, error) {
 	for _, next := range slices.Concat([]stage{f.readCatalog}, match, []stage{
 		f.readCandidates, f.matchWebhooks, f.followNames, f.followExtraRuns, f.followTimers, f.readWrittenEvents, f.readBlockingEvents,
 		f.followCorrelations, f.readDecisions, f.readJobNotes, f.readHalts, f.readRequests,
@@ -118,9 +118,9 @@ type finder struct {
 	// byKey reports that a message has matched by its key or correlation id.
 	byKey bool
 
-	// found has the messages that were read so far. finish moves them into story.
-	found []*trail
-	story Story
+	// found has the messages that were read so far. finish moves them into history.
+	found   []*trail
+	history History
 
 	// mismatches counts the dead letters of mismatches in found.
 	mismatches int
@@ -216,17 +216,17 @@ func (f *finder) readHalts(ctx context.Context) error {
 	})
 }
 
-// limit adds a sentence to [Story.Limits], which tells the operator about missing parts of the story.
+// limit adds a sentence to [History.Limits], which tells the operator about missing parts of the history.
 func (f *finder) limit(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(f.story.Limits, text) {
-		f.story.Limits = append(f.story.Limits, text)
+	if text := fmt.Sprintf(format, args...); !slices.Contains(f.history.Limits, text) {
+		f.history.Limits = append(f.history.Limits, text)
 	}
 }
 
 // noteSearchByKey warns that a search by key or correlation id may miss handled messages, whose records have
 // neither. An operator could otherwise take a few matches for all messages of a customer.
 func (f *finder) noteSearchByKey() {
-	byEvent := slices.ContainsFunc(f.story.Events, func(e Event) bool { return e.AggregateID == f.text || e.CorrelationID == f.text })
+	byEvent := slices.ContainsFunc(f.history.Events, func(e Event) bool { return e.AggregateID == f.text || e.CorrelationID == f.text })
 	isID := slices.ContainsFunc(f.found, func(t *trail) bool { return t.hasID(f.text) })
 	if (f.byKey || byEvent && f.text != "") && !isID {
 		f.limit("There may be more: a search by key or correlation id can miss messages that succeeded on their first attempt, unless their consumer has ActivityAll. " +
@@ -234,10 +234,10 @@ func (f *finder) noteSearchByKey() {
 	}
 }
 
-// finish completes the found messages, and returns the sorted story.
-func (f *finder) finish() *Story {
+// finish completes the found messages, and returns the sorted history.
+func (f *finder) finish() *History {
 	f.noteSearchByKey()
-	s := &f.story
+	s := &f.history
 	s.AggregateTypes = f.aggregateTypes()
 	for _, t := range f.found {
 		t.distrustRecord(f.mismatchesOf(t))

@@ -34,7 +34,7 @@ func (b *testBundle) book(ctx context.Context, tx pgx.Tx, _ *handler.Message) er
 	return outbox.NewWriter(b.Schema).Write(ctx, tx, outbox.Event{ID: bookedID, AggregateType: "account", AggregateID: "account-9", Type: "PaymentBooked"})
 }
 
-// One order reaches three consumers. Each of its names must tell the whole story.
+// One order reaches three consumers. Each of its names must tell the whole history.
 func TestFind_Order(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -94,9 +94,9 @@ func TestFind_Order(t *testing.T) {
 	for _, id := range []string{"evt_1", dedup.MessageID("evt_1").String(), bookedID, strings.ToUpper(bookedID), "account-9"} {
 		same := b.find(t, id)
 		same.Limits, same.AggregateTypes = nil, nil // these depend on the search text
-		require.Equal(t, &history.Story{Messages: s.Messages[:3], Events: s.Events}, same, id)
+		require.Equal(t, &history.History{Messages: s.Messages[:3], Events: s.Events}, same, id)
 	}
-	require.Equal(t, &history.Story{}, b.find(t, "order-47"))
+	require.Equal(t, &history.History{}, b.find(t, "order-47"))
 }
 
 func TestFind_EachTableKnowsKeyAndCorrelationID(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // that letter are stored under the known id. Its replay has a record, calls and activity under an id of its
 // own. This file joins both parts into one trail, beside that of the first message.
 
-// maxMismatches bounds the mismatches of a story. A producer that sends a constant id makes one of each message.
+// maxMismatches bounds the mismatches of a history. A producer that sends a constant id makes one of each message.
 const maxMismatches = 100
 
 // mismatchID returns the UUID under which the inbox runs a mismatch.

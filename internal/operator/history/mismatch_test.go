@@ -90,7 +90,7 @@ func TestFind_DiscardedMismatch(t *testing.T) {
 	require.Equal(t, []string{"ledger evt_1 discarded"}, states(b.find(t, "evt_1")))
 }
 
-// A producer sends a constant id. The story is bounded, says so, and keeps the mismatch that has had an effect.
+// A producer sends a constant id. The history is bounded, says so, and keeps the mismatch that has had an effect.
 func TestFind_ManyMismatches(t *testing.T) {
 	t.Parallel()
 

@@ -37,13 +37,13 @@ func (f *finder) readRequests(ctx context.Context) error {
 	var scope []byte
 	targets := []any{&r.API, pgscan.Bytes(&scope), &r.Route, &r.Status, &r.Size, &r.KeyID, utc{&r.CreatedAt}, utc{&r.KeepUntil}}
 	err := f.each(ctx, f.sql("requests"), []any{f.text, maxRequests + 1}, targets, func() {
-		if len(f.story.Requests) == maxRequests {
+		if len(f.history.Requests) == maxRequests {
 			f.limit("More requests match: at most %d are shown.", maxRequests)
 			return
 		}
 		r.Scope = string(scope)
-		f.story.Requests = append(f.story.Requests, r)
+		f.history.Requests = append(f.history.Requests, r)
 	})
-	slices.SortStableFunc(f.story.Requests, func(a, b Request) int { return a.CreatedAt.Compare(b.CreatedAt) })
+	slices.SortStableFunc(f.history.Requests, func(a, b Request) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	return err
 }

@@ -13,9 +13,9 @@ const searchedCalls = 500_000
 // Search is [Store.Find] for a text that an operator has typed. If nothing else matches, it tries id as the
 // idempotency key of a call, which can take a moment.
 //
-// With an aggregateType, id is only the id of such an aggregate. The story then has that aggregate's events,
-// and the messages that wrote or received them: see [Story.AggregateTypes].
-func (s Store) Search(ctx context.Context, q Querier, id, aggregateType string) (*Story, error) {
+// With an aggregateType, id is only the id of such an aggregate. The history then has that aggregate's events,
+// and the messages that wrote or received them: see [History.AggregateTypes].
+func (s Store) Search(ctx context.Context, q Querier, id, aggregateType string) (*History, error) {
 	if aggregateType != "" {
 		if err := checkQuery(id, aggregateType); err != nil {
 			return nil, err
@@ -29,7 +29,7 @@ func (s Store) Search(ctx context.Context, q Querier, id, aggregateType string) 
 		return found, err
 	}
 	f := s.finder(q, id)
-	f.story.Limits = found.Limits
+	f.history.Limits = found.Limits
 	return f.run(ctx, f.matchCallKey)
 }
 
@@ -55,10 +55,10 @@ func (f *finder) matchCallKey(ctx context.Context) error {
 	return err
 }
 
-// aggregateTypes returns the types of the story's aggregates that have the search text as their id.
+// aggregateTypes returns the types of the history's aggregates that have the search text as their id.
 func (f *finder) aggregateTypes() (types []string) {
-	for i := range f.story.Events {
-		if e := &f.story.Events[i]; e.AggregateID == string(f.key) {
+	for i := range f.history.Events {
+		if e := &f.history.Events[i]; e.AggregateID == string(f.key) {
 			types = append(types, e.AggregateType)
 		}
 	}

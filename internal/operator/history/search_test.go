@@ -23,7 +23,7 @@ import (
 
 const mayBeMore = "There may be more"
 
-// A customer with seven charges had a story of one message, which looked complete.
+// A customer with seven charges had a history of one message, which looked complete.
 func TestFind_ByKeySaysWhatItMisses(t *testing.T) {
 	t.Parallel()
 
@@ -46,8 +46,8 @@ func TestFind_ByKeySaysWhatItMisses(t *testing.T) {
 	require.Empty(t, b.find(t, "charge_1").Limits)
 }
 
-// cuts returns the limits of a story, without the one that each search by key has.
-func cuts(s *history.Story) []string {
+// cuts returns the limits of a history, without the one that each search by key has.
+func cuts(s *history.History) []string {
 	return slices.DeleteFunc(slices.Clone(s.Limits), func(limit string) bool { return strings.HasPrefix(limit, mayBeMore) })
 }
 
@@ -77,7 +77,7 @@ func TestFind_WebhookWithoutItsPrefix(t *testing.T) {
 	require.Equal(t, []string{"hooks evt_4 processed"}, states(b.find(t, "evt_4")), "an exact match stands alone")
 }
 
-// A message with a correlation id set a timer, whose job died. Its story said only "processed".
+// A message with a correlation id set a timer, whose job died. Its history said only "processed".
 func TestFind_DeadJobOfAHandledTimer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

@@ -13,7 +13,7 @@ import (
 // [Store.Find] in this file follow messages to their timers. A timer's cause is the message that set it. A
 // renewal is a timer that was set by an earlier timer of the same name. See "Timers" in doc.go.
 
-// maxTimers bounds the timers that a story follows. They do not count towards maxMessages,
+// maxTimers bounds the timers that a history follows. They do not count towards maxMessages,
 // or a busy key would leave no room for a dead timer.
 const maxTimers = 100
 
@@ -40,7 +40,7 @@ func (f *finder) latestTimers(ctx context.Context, names []string, consumers []i
 	return ids, err
 }
 
-// followNames adds the latest timer of each name in the story. All renewals keep the cause of the first
+// followNames adds the latest timer of each name in the history. All renewals keep the cause of the first
 // timer of their name, so followTimers does not get from one renewal to the next.
 //
 // A name belongs to one consumer. For example, the timers of all schedules have the same name.
@@ -124,19 +124,19 @@ func (f *finder) followTimers(ctx context.Context) error {
 	return err
 }
 
-// followCorrelations adds the dead timers that share a correlation id with the story. followTimers can miss
+// followCorrelations adds the dead timers that share a correlation id with the history. followTimers can miss
 // them, because a handled timer leaves no link to its cause. But that timer has passed the correlation id on
 // to the timers that it has set.
 func (f *finder) followCorrelations(ctx context.Context) error {
-	if !slices.ContainsFunc(f.found, (*trail).hasCommitted) && len(f.story.Events) == 0 { // a message that still waits has set no timer
+	if !slices.ContainsFunc(f.found, (*trail).hasCommitted) && len(f.history.Events) == 0 { // a message that still waits has set no timer
 		return nil
 	}
 	var known []string
 	for _, t := range f.found {
 		known = append(known, t.CorrelationID)
 	}
-	for i := range f.story.Events {
-		known = append(known, f.story.Events[i].CorrelationID)
+	for i := range f.history.Events {
+		known = append(known, f.history.Events[i].CorrelationID)
 	}
 	slices.Sort(known)
 	known = slices.DeleteFunc(slices.Compact(known), func(id string) bool { return id == "" })
@@ -155,7 +155,7 @@ func (f *finder) followCorrelations(ctx context.Context) error {
 	return err
 }
 
-// noteUntracedTimers warns that dead timers may be missing from the story. It applies if no row has kept
+// noteUntracedTimers warns that dead timers may be missing from the history. It applies if no row has kept
 // the correlation id of a handled message, and some timer has died since.
 func (f *finder) noteUntracedTimers(ctx context.Context) error {
 	i := slices.IndexFunc(f.found, (*trail).hasCommitted)

@@ -31,14 +31,14 @@ func (b *testBundle) sets(timers ...inbox.Timer) handler.Func {
 	}
 }
 
-func messageOf(t *testing.T, s *history.Story, id string) history.Message {
+func messageOf(t *testing.T, s *history.History, id string) history.Message {
 	t.Helper()
 	i := slices.IndexFunc(s.Messages, func(m history.Message) bool { return m.ID == id })
-	require.NotEqual(t, -1, i, "the story lacks %s", id)
+	require.NotEqual(t, -1, i, "the history lacks %s", id)
 	return s.Messages[i]
 }
 
-// A message with a correlation id of its own had no timers in its story. It looked done although one was dead.
+// A message with a correlation id of its own had no timers in its history. It looked done although one was dead.
 func TestFind_TimersInEachState(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -155,7 +155,7 @@ func TestFind_TimerOfAHandledTimer(t *testing.T) {
 	require.Contains(t, s.Messages[1].SetBy, "renew#")
 }
 
-// A key fills the story with messages, and they have set too many timers. Each still names a dead one.
+// A key fills the history with messages, and they have set too many timers. Each still names a dead one.
 func TestFind_ManyTimersHideNoDeadOne(t *testing.T) {
 	t.Parallel()
 

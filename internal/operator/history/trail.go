@@ -60,7 +60,7 @@ func (t *trail) learn(l label) {
 
 func (t *trail) hasID(id string) bool { return id == t.claimedAs || slices.Contains(t.names, id) }
 
-// readTrails adds the messages that are claimed under ids and are not in the story yet.
+// readTrails adds the messages that are claimed under ids and are not in the history yet.
 // It reads at most bound messages, and reports whether there are more.
 func (f *finder) readTrails(ctx context.Context, ids []string, bound int) (cut bool, err error) {
 	if len(ids) == 0 {

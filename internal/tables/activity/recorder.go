@@ -1,5 +1,5 @@
 // Package activity records the work of a consumer or a relay for operators: counts per
-// minute, starts, pauses, alarms and failed attempts. Packages story and health read the tables.
+// minute, starts, pauses, alarms and failed attempts. Packages history and health read the tables.
 //
 // The recording methods only change a bounded buffer. A timer writes the buffer, so no
 // goroutine exists between two writes, and an idle recorder needs no shutdown.

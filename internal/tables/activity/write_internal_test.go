@@ -289,7 +289,7 @@ func TestWrite_NeverBypassesAClosedPool(t *testing.T) {
 	require.Equal(t, "0", b.text(t, `SELECT count(*) FROM activity_processes`))
 }
 
-// On a busy machine, the delay of an answer counted as skew. A story then showed a step before its cause.
+// On a busy machine, the delay of an answer counted as skew. A history then showed a step before its cause.
 func TestSkewOf(t *testing.T) {
 	t.Parallel()
 

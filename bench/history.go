@@ -11,9 +11,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/history"
 )
 
-// storyShow returns the median duration of the slowest kind of search, in milliseconds.
+// showHistory returns the median duration of the slowest kind of search, in milliseconds.
 // Each search has another id, and a new connection as semel show does.
-func (b *bench) storyShow(ctx context.Context) (result, error) {
+func (b *bench) showHistory(ctx context.Context) (result, error) {
 	db, err := b.fixture(ctx)
 	if err != nil {
 		return result{}, err

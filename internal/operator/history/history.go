@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Story is the result of [Store.Find]. Its strings are the application's text: escape
+// History is the result of [Store.Find]. Its strings are the application's text: escape
 // them for a page or a terminal.
-type Story struct {
+type History struct {
 	Messages []Message // oldest first; at most 100, plus at most 300 timers that follow from them and 100 mismatches
 	Events   []Event   // oldest first; at most 100, plus at most 100 that have failed or were discarded
 	Requests []Request // oldest first, at most 100
@@ -17,7 +17,7 @@ type Story struct {
 	// MoreEvents is set if Events omits some matches.
 	MoreEvents bool
 
-	// AggregateTypes has the types of the aggregates whose id is the search text. With several, the story mixes
+	// AggregateTypes has the types of the aggregates whose id is the search text. With several, the history mixes
 	// unrelated events, such as those of order 42 and customer 42. [Store.Search] can choose one.
 	AggregateTypes []string
 
@@ -26,10 +26,10 @@ type Story struct {
 }
 
 // IsEmpty reports whether the search has found nothing.
-func (s *Story) IsEmpty() bool { return len(s.Messages)+len(s.Events)+len(s.Requests) == 0 }
+func (s *History) IsEmpty() bool { return len(s.Messages)+len(s.Events)+len(s.Requests) == 0 }
 
 // ExtraRuns returns the runs of schedules that operators have started: see [Message.ExtraRun].
-func (s *Story) ExtraRuns() (runs []*Message) {
+func (s *History) ExtraRuns() (runs []*Message) {
 	for i := range s.Messages {
 		run := &s.Messages[i]
 		if run.ID != "" && slices.ContainsFunc(s.Messages, func(timer Message) bool { return timer.ExtraRun == run.ID }) {
@@ -78,10 +78,10 @@ type Message struct {
 	SetBy string
 
 	// ExtraRun is set for the timer of a schedule that an operator has run before its time. It is the id of the
-	// run that this timer has started, which is in the story too.
+	// run that this timer has started, which is in the history too.
 	ExtraRun string
 
-	// DeadTimers has the ids of the story's timers that follow from this message and are dead letters. The
+	// DeadTimers has the ids of the history's timers that follow from this message and are dead letters. The
 	// message's work is then unfinished, even if its State is processed. A timer does not record which
 	// consumer set it, so all consumers of the message have the same list.
 	DeadTimers []string
@@ -209,7 +209,7 @@ type Event struct {
 func (e *Event) IsTroubled() bool { return e.State != "published" && e.State != "pending" }
 
 // Entry is a step with its subject. A step of an event also has the message that wrote
-// the event, if that is in the story.
+// the event, if that is in the history.
 type Entry struct {
 	Step
 	Message *Message
@@ -218,7 +218,7 @@ type Entry struct {
 
 // Timeline returns the steps of all messages and events, oldest first. Its pointers refer
 // to the elements of s.
-func (s *Story) Timeline() []Entry {
+func (s *History) Timeline() []Entry {
 	var entries []Entry
 	for i := range s.Messages {
 		for _, step := range s.Messages[i].Steps {
@@ -238,7 +238,7 @@ func (s *Story) Timeline() []Entry {
 // writerOf returns the message whose handler wrote e, or nil. It also compares the event's source with the
 // consumer, because several consumers may handle one id. If a mismatch has reused the id, the writer is the
 // message whose handling began last before the event.
-func (s *Story) writerOf(e *Event) (writer *Message) {
+func (s *History) writerOf(e *Event) (writer *Message) {
 	var latest time.Time
 	for i := range s.Messages {
 		m := &s.Messages[i]
