@@ -98,7 +98,7 @@ type Erased struct {
 
 	// Unsearched counts the encoded rows of any person that the store could not decode. See [Store.WithCodec].
 	//
-	// Releases before schema29 did not record the key of a call's message, so only a text can find their calls.
+	// A call can be stored without the hash of its message's key. Only a text can find such a call.
 	// If [Erasure.Texts] is empty, or has only ids that contain one of the keys, Unsearched also counts the
 	// results of those calls. The Column of that element is key_hash.
 	Unsearched []ErasedRows
