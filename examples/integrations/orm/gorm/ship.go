@@ -17,9 +17,9 @@ type order struct{ ID string }
 
 type shipment struct{ OrderID string }
 
-// Ship returns a handler that stores a shipment and its event. Call it at the start.
+// Ship returns a handler that stores a shipment and its event. Call it at startup.
 func Ship(db *gorm.DB) (handler.Func, error) {
-	plugin, err := gormtx.Install(db) // at the start, before other goroutines use db
+	plugin, err := gormtx.Install(db) // at startup, before other goroutines use db
 	if err != nil {
 		return nil, err
 	}
