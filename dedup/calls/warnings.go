@@ -15,7 +15,9 @@ func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
 	}
 }
 
-// warnOfMissingKey reports a success without the key. After a crash, the ledger would repeat such a call.
+// warnOfMissingKey reports a call that has succeeded, although no request header had its idempotency
+// key. The ledger could not safely repeat such a call after an unknown outcome: see [try.lackedKey]
+// and [admission.checkKey].
 func (l *Ledger) warnOfMissingKey(ctx context.Context, c Call) {
 	if l.stepsWithoutKey.add(c) {
 		l.cfg.Logger.WarnContext(ctx, "idempotency key not found in any request header: send it, or set KeyInBody, or set KeyTTL to calls.NoKeys",
