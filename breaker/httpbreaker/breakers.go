@@ -105,6 +105,7 @@ func (bs *breakers) newDependency(name string) *dependency {
 		asking: make(chan struct{}, 1),
 		budget: breaker.NewBudget(bs.cfg.Budget),
 		limit:  bs.cfg.newRateLimit(name),
+		slots:  &slots{size: bs.cfg.MaxConcurrent},
 	}
 	cfg := bs.cfg.Breaker
 	also := cfg.OnChange
@@ -121,7 +122,6 @@ func (bs *breakers) newDependency(name string) *dependency {
 		}
 	}
 	d.breaker = breaker.New(name, cfg)
-	d.slots = &slots{size: bs.cfg.MaxConcurrent, breaker: d.breaker}
 	return d
 }
 

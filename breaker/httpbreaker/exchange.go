@@ -294,6 +294,15 @@ func (x *exchange) recordError(e *RequestError) error {
 	return x.report(x.conclude(x.caller.Context(), x.call, e))
 }
 
+// conclude ends a call of the breaker with e, and marks a counted failure as unavailable.
+func (d *dependency) conclude(ctx context.Context, call *breaker.Call, e *RequestError) error {
+	err := call.Done(ctx, e)
+	if breaker.Of(err) == d.breaker {
+		return handler.Unavailable(err)
+	}
+	return err
+}
+
 // report returns the error of the request for its caller.
 func (x *exchange) report(err error) error {
 	if x.effect == request.Harmless {

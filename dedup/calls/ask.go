@@ -19,7 +19,7 @@ func (l *Ledger) confirmsNotDone(ctx context.Context, t *try) bool {
 		result []byte
 		answer Answer
 	)
-	// WasItDone only reads, so a rate limit may stop it and let it run again later: see admission.go.
+	// WasItDone only reads, so a rate limit may stop it and let it run again later.
 	question := &admission{repeatable: true, followsRun: t.ranUserCode}
 	t.ranUserCode = true
 	r := question.run(askCtx, func(ctx context.Context) (err error) {

@@ -117,7 +117,7 @@ func mutants() map[string]Mutant {
 		"refusal-after-unknown":  {{"dedup/calls/answer.go", "return t.before.isUnresolved() &&", "return false && t.before.isUnresolved() &&"}},
 		"asked-while-running":    {{"dedup/calls/next.go", "return now.Before(c.Deadline)", "return false"}},
 		"sent-call-left-out":     {{"dedup/calls/stepif.go", "t.condition == nil || t.unresolved()", "t.condition == nil"}},
-		"turn-awaited-in-worker": {{"breaker/httpbreaker/rate.go", "case p != request.NoWait:\n\t\treturn b.queue(ctx, p)", "case true:\n\t\treturn b.queue(ctx, request.MustSend)"}},
+		"turn-awaited-in-worker": {{"breaker/httpbreaker/admit.go", "case p == shortWait:\n\t\treturn b.queue(ctx, longestSleep(ctx))", "case true:\n\t\treturn b.queue(ctx, unlimited)"}},
 		"failed-login-is-sent":   {{"breaker/httpbreaker/login.go", "Err: err, notSent: true}", "Err: err}"}},
 
 		"typed-key-per-process": {
