@@ -15,12 +15,12 @@ import (
 )
 
 // dependency holds the state for one result of [Config.Name], by default a host: its breaker, its retry
-// budget, its rate limit, its token, and the slots that enforce [Config.MaxConcurrent].
+// budget, its rate limit, its token, and the seats that enforce [Config.MaxConcurrent].
 type dependency struct {
 	breaker  *breaker.Breaker
 	budget   *breaker.Budget
 	limit    *rateLimit
-	slots    *slots
+	seats    *seats
 	sessions sessions
 
 	// asking is held by the one sleeping request that asks for a turn of [Config.MaxRate]. The others queue here.
@@ -92,7 +92,7 @@ func (bs *breakers) evictOne() bool {
 
 // isAtRest reports whether d restricts no request now, so that a new dependency could replace it.
 func (d *dependency) isAtRest() bool {
-	return d.breaker.State() == breaker.Closed && !d.limit.isActive() && !d.slots.isInUse() && d.sessions.areAtRest()
+	return d.breaker.State() == breaker.Closed && !d.limit.isActive() && !d.seats.isInUse() && d.sessions.areAtRest()
 }
 
 // awaitsCredentials reports whether refused credentials have opened the breaker, and it has not closed since.
@@ -105,7 +105,7 @@ func (bs *breakers) newDependency(name string) *dependency {
 		asking: make(chan struct{}, 1),
 		budget: breaker.NewBudget(bs.cfg.Budget),
 		limit:  bs.cfg.newRateLimit(name),
-		slots:  &slots{size: bs.cfg.MaxConcurrent},
+		seats:  &seats{size: bs.cfg.MaxConcurrent},
 	}
 	cfg := bs.cfg.Breaker
 	also := cfg.OnChange

@@ -33,7 +33,7 @@ type exchange struct {
 
 	*dependency
 	call *breaker.Call
-	slot *ticket // the request's place under MaxConcurrent, or nil without that limit
+	seat *seatReservation // nil without MaxConcurrent
 
 	// upload records whether reading the request's body has failed. It is nil without a body, and for a
 	// request with GetBody, whose body is assumed not to fail.
@@ -77,8 +77,8 @@ type exchange struct {
 func (x *exchange) begin(timeout time.Duration) *http.Request {
 	request.BeginExchange(x.caller.Context())
 	x.ctx, x.cancel = context.WithCancelCause(x.caller.Context())
-	if x.slot != nil { // free the slot when the context ends, because the caller may never close the body
-		context.AfterFunc(x.ctx, x.slot.release)
+	if x.seat != nil { // free the seat when the context ends, because the caller may never close the body
+		context.AfterFunc(x.ctx, x.seat.release)
 	}
 	if timeout > 0 {
 		x.timer = time.AfterFunc(timeout, x.expire)
@@ -115,13 +115,13 @@ func (x *exchange) expire() {
 	x.cancel(errTimeout)
 }
 
-// stop releases the timer, the context and the slot.
+// stop releases the timer, the context and the seat.
 func (x *exchange) stop() {
 	if x.timer != nil {
 		x.timer.Stop()
 	}
 	x.cancel(nil)
-	x.slot.release()
+	x.seat.release()
 }
 
 // unlessReturned runs at the end of RoundTrip. It aborts the call if the base transport
@@ -221,7 +221,7 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 		if x.timer != nil {
 			x.timer.Stop() // an upgraded connection has no timeout
 		}
-		x.slot.release()
+		x.seat.release()
 		if conn, ok := resp.Body.(io.ReadWriteCloser); ok {
 			resp.Body = &upgraded{ReadWriteCloser: conn, x: x}
 			return

@@ -37,16 +37,16 @@ func TestAdmission_SendsSleepsOrFails(t *testing.T) {
 	}{
 		{"Free", scene{from: keylessCall, hasBacklog: true}, fate{result: "sent"}},
 
-		{"Slot/Backlog", scene{hasBacklog: true, slotIn: soon}, fate{result: "no slot"}},
-		{"Slot/NoBacklog", scene{slotIn: soon}, fate{result: "sent", after: soon}},
-		{"Slot/NoBacklogTooLate", scene{slotIn: late}, fate{result: "no slot", after: quarter}},
-		{"Slot/AfterAMail", scene{hasBacklog: true, afterMail: true, slotIn: late}, fate{result: "sent", after: late}},
-		{"Slot/Process", scene{from: process, slotIn: late}, fate{result: "sent", after: late}},
-		{"Slot/Call", scene{from: keyedCall, hasBacklog: true, slotIn: soon}, fate{result: "no slot", stopped: true}},
-		{"Slot/CallAfterAMail", scene{from: keyedCall, hasBacklog: true, afterMail: true, slotIn: late}, fate{result: "no slot", after: quarter, stopped: true}},
-		{"Slot/CallAfterItsWrite", scene{from: keyedCall, hasBacklog: true, afterWrite: true, slotIn: never}, fate{result: "sent", after: half}},
-		{"Slot/KeylessCall", scene{from: keylessCall, hasBacklog: true, slotIn: soon}, fate{result: "sent", after: soon, suspended: true}},
-		{"Slot/KeylessCallTooLate", scene{from: keylessCall, slotIn: late}, fate{result: "no slot", after: quarter, suspended: true, stopped: true}},
+		{"Seat/Backlog", scene{hasBacklog: true, seatIn: soon}, fate{result: "no seat"}},
+		{"Seat/NoBacklog", scene{seatIn: soon}, fate{result: "sent", after: soon}},
+		{"Seat/NoBacklogTooLate", scene{seatIn: late}, fate{result: "no seat", after: quarter}},
+		{"Seat/AfterAMail", scene{hasBacklog: true, afterMail: true, seatIn: late}, fate{result: "sent", after: late}},
+		{"Seat/Process", scene{from: process, seatIn: late}, fate{result: "sent", after: late}},
+		{"Seat/Call", scene{from: keyedCall, hasBacklog: true, seatIn: soon}, fate{result: "no seat", stopped: true}},
+		{"Seat/CallAfterAMail", scene{from: keyedCall, hasBacklog: true, afterMail: true, seatIn: late}, fate{result: "no seat", after: quarter, stopped: true}},
+		{"Seat/CallAfterItsWrite", scene{from: keyedCall, hasBacklog: true, afterWrite: true, seatIn: never}, fate{result: "sent", after: half}},
+		{"Seat/KeylessCall", scene{from: keylessCall, hasBacklog: true, seatIn: soon}, fate{result: "sent", after: soon, suspended: true}},
+		{"Seat/KeylessCallTooLate", scene{from: keylessCall, seatIn: late}, fate{result: "no seat", after: quarter, suspended: true, stopped: true}},
 
 		{"Turn/Backlog", scene{hasBacklog: true, turnIn: soon}, fate{result: "no turn"}},
 		{"Turn/AboutToBeLost", scene{hasBacklog: true, turnIn: 20 * time.Millisecond}, fate{result: "sent", after: 20 * time.Millisecond}},
@@ -102,9 +102,9 @@ type scene struct {
 	// afterMail lets the message send a POST first, and afterWrite lets its call do so. Both go to another host.
 	afterMail, afterWrite bool
 
-	// slotIn, turnIn and hold are the times until a slot is free, a turn comes, and the hold after a
+	// seatIn, turnIn and hold are the times until a seat is free, a turn comes, and the hold after a
 	// 429 ends. Zero means that there is no such limit.
-	slotIn, turnIn, hold time.Duration
+	seatIn, turnIn, hold time.Duration
 }
 
 // fate is what has happened to the request of a scene.
@@ -120,7 +120,7 @@ type fate struct {
 func (s scene) play(t *testing.T) (f fate) {
 	host := &limitedHost{scene: s}
 	cfg := httpbreaker.Config{Base: host, RequestTimeout: time.Hour, Logger: slog.New(slog.DiscardHandler)}
-	if s.slotIn > 0 {
+	if s.seatIn > 0 {
 		cfg.MaxConcurrent = 1
 	}
 	if s.turnIn > 0 {
@@ -142,7 +142,7 @@ func (s scene) play(t *testing.T) (f fate) {
 		if s.hold > 0 {
 			require.NoError(t, post(t.Context(), "http://provider.test/refuse"))
 		}
-		if s.slotIn > 0 {
+		if s.seatIn > 0 {
 			go func() { _ = post(t.Context(), "http://provider.test/slow") }()
 			synctest.Wait()
 		}
@@ -185,7 +185,7 @@ func resultOf(err error) string {
 	case err == nil:
 		return "sent"
 	case request.CapOf(err) != nil:
-		return "no slot"
+		return "no seat"
 	case request.QuotaOf(err) != nil:
 		return "no turn"
 	case errors.Is(err, request.ErrHeld):
@@ -217,7 +217,7 @@ func (h *limitedHost) RoundTrip(req *http.Request) (*http.Response, error) {
 	switch req.URL.Path {
 	case "/slow":
 		select {
-		case <-time.After(h.scene.slotIn):
+		case <-time.After(h.scene.seatIn):
 		case <-req.Context().Done():
 		}
 	case "/refuse":

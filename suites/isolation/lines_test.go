@@ -55,7 +55,7 @@ func TestLines_OtherKeysPassAHold(t *testing.T) {
 				if tt.cfg.maxConcurrent > 0 {
 					hanging := p.hangs(t)
 					replicas[i].send(t, b.payments("troubled", 1, 0))
-					testkit.Await(t, "a request in the only slot", func() bool { return hanging.Load() > 0 })
+					testkit.Await(t, "a request in the only seat", func() bool { return hanging.Load() > 0 })
 				}
 			}
 

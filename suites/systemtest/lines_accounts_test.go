@@ -47,7 +47,7 @@ func TestLines_BreakersWithOneName(t *testing.T) {
 	require.True(t, b.log.Has("two breakers have the same name", "dependency=acme"))
 }
 
-// An account has one slot, and many workers want it. Each payment takes two requests, and closes
+// An account has one seat, and many workers want it. Each payment takes two requests, and closes
 // the first response only at its end. No request is repeated, and no payment fails or becomes unknown.
 func TestLines_TwoRequestsAtACapOfOne(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestLines_TwoRequestsAtACapOfOne(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				requests.Add(1)
 				overlaps.Add(running.Add(1) - 1)
-				time.Sleep(40 * time.Millisecond) // all requests together outlast the wait for a slot
+				time.Sleep(40 * time.Millisecond) // all requests together outlast the wait for a seat
 				running.Add(-1)
 				_, _ = io.WriteString(w, "ok")
 			}))

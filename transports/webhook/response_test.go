@@ -260,9 +260,9 @@ func TestPublisher_TransportHoldsBack(t *testing.T) {
 	}
 }
 
-// Another request held the only slot of the publisher's Transport, until the event's time was up.
+// Another request held the only seat of the publisher's Transport, until the event's time was up.
 // The unsent event spent an attempt, as if the endpoint had not answered.
-func TestPublisher_TransportHasNoSlot(t *testing.T) {
+func TestPublisher_TransportHasNoSeat(t *testing.T) {
 	t.Parallel()
 
 	e := listen(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("unread")) })

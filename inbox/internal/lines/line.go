@@ -23,11 +23,11 @@ type line struct {
 	// Another process's breaker may be open, so the first turn is a trial.
 	isUntested bool
 
-	// slots is the breaker's concurrency limit. It is nil until that limit has rejected a message.
-	slots request.Cap
+	// seats is nil until the breaker's concurrency limit has rejected a message.
+	seats request.Cap
 
 	// quota is nil until a message has joined because of MaxRate. The next turn then takes only the invited
-	// messages, and the line asks for more at askAt: see invite.go.
+	// messages, and the line asks for more at askAt: see [Tracker.Invite].
 	quota   *request.Quota
 	invited int
 	askAt   time.Time
@@ -83,7 +83,7 @@ func (l *line) noteChange() { l.emptyUntil, l.changedDuringTurn = time.Time{}, t
 
 // isThrottled reports whether MaxConcurrent or MaxRate has rejected a message of the line. It then counts as
 // throttled until it is empty.
-func (l *line) isThrottled() bool { return l.slots != nil || l.quota != nil }
+func (l *line) isThrottled() bool { return l.seats != nil || l.quota != nil }
 
 func (l *line) awaitsInvitation() bool { return l.quota != nil && l.invited == 0 }
 

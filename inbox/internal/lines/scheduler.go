@@ -38,7 +38,7 @@ type scheduler struct {
 	// maxTrials bounds the open breakers that are tested at once, because each trial may hang until its timeout.
 	maxTrials int
 
-	// wake signals the poller when a breaker at its concurrency limit has a free slot again.
+	// wake signals the poller when a breaker at its concurrency limit has a free seat again.
 	wake chan<- struct{}
 
 	// changed has capacity 1, and signals [Tracker.Invite].
@@ -82,7 +82,7 @@ func (s *scheduler) Join(p *stored.Place) {
 	defer s.mu.Unlock()
 	l := s.named(p.Line)
 	l.noteChange()
-	// Breakers of the same name get numbered lines: see names.go. If this line belongs to another
+	// Breakers of the same name get numbered lines: see [scheduler.Name]. If this line belongs to another
 	// breaker, the message moves to a higher number after its next turn. All further breakers share the
 	// last number.
 	if l.belongsToOther(p.Breaker) && !isLastName(l.name) {
@@ -91,7 +91,7 @@ func (s *scheduler) Join(p *stored.Place) {
 	l.breaker, l.lastJoin, l.isOpen = p.Breaker, time.Now(), l.isOpen || p.Breaker.State() != breaker.Closed
 	l.wasRateLimited, l.isUntested = p.RetryIn <= 0 && p.Full == nil, false
 	if p.Full != nil {
-		l.slots = p.Full
+		l.seats = p.Full
 	}
 	l.quota = cmp.Or(p.Quota, l.quota)
 	s.noteChangeOf(l)
@@ -123,7 +123,7 @@ func (s *scheduler) BeginTurns(room int) (turns []stored.Turn, keys []int64) {
 	due := s.due(now)
 	due = due[:min(len(due), room)]
 	for _, l := range due {
-		if limit := min(s.capacityOf(l), room/len(due)); limit > 0 { // a request may just have taken the last slot
+		if limit := min(s.capacityOf(l), room/len(due)); limit > 0 { // a request may just have taken the last seat
 			turns = append(turns, l.beginTurn(limit, now))
 		}
 	}
@@ -142,7 +142,7 @@ func (s *scheduler) due(now time.Time) (due []*line) {
 		if s.capacityOf(l) > 0 && l.pauseLeft(now) <= 0 {
 			unpaused = append(unpaused, l)
 		}
-		s.noteChangeOf(l) // a slot may have become free, or the pause may have ended
+		s.noteChangeOf(l) // a seat may have become free, or the pause may have ended
 	}
 	slices.SortFunc(unpaused, func(a, b *line) int { return a.lastTurn.Compare(b.lastTurn) })
 	trials := s.trialsLeft()
@@ -282,8 +282,8 @@ func (s *scheduler) roomOf(l *line) int {
 		limit = 1
 	}
 	room := min(limit-l.taken, s.maxTotal-s.taken)
-	if l.slots != nil { // a leased message may not have taken its slot yet
-		room = min(room, l.slots.Size()-l.taken, l.slots.Free(s.wake))
+	if l.seats != nil { // a leased message may not have taken its seat yet
+		room = min(room, l.seats.Size()-l.taken, l.seats.Free(s.wake))
 	}
 	return room
 }

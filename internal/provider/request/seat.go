@@ -9,12 +9,12 @@ import (
 type Cap interface {
 	Size() int
 
-	// Free counts the free slots. If there is none, the cap sends once on wake when a slot becomes free.
+	// Free counts the free seats. If there is none, the cap sends once on wake when a seat becomes free.
 	// That send does not block.
 	Free(wake chan<- struct{}) int
 }
 
-// FullError is the reason why a request got no slot. It matches [ErrHeld].
+// FullError is the reason why a request got no seat. It matches [ErrHeld].
 type FullError struct{ Cap Cap }
 
 // Error names the setting.

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/requestkit"
 )
 
-// A caller never closes its response, and so keeps the only slot until RequestTimeout. Each
+// A caller never closes its response, and so keeps the only seat until RequestTimeout. Each
 // kind of request waits for its own time, and none counts against the breaker.
 func TestMaxConcurrent_Waits(t *testing.T) {
 	t.Parallel()
