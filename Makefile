@@ -163,8 +163,8 @@ mixed: services-up ## play random mixes of features (MIXED_FOR=5m CHECKER=)
 		-mixed-for '$(MIXED_FOR)' $(CHECKER:%=-checker %) $(MUTANT:%=-mutant %) $(FLAGS)
 
 .PHONY: lines
-lines: services-up ## compare lines with waiting in memory (SEEDS=50)
-	@$(call long_test,suites/linemodel) -run '^TestRandom_FreshSeeds$$' -seeds '$(SEEDS)' $(SEED:%=-seed %) $(FLAGS)
+lines: services-up ## compare backlogs with waiting in memory (SEEDS=50)
+	@$(call long_test,suites/backlogmodel) -run '^TestRandom_FreshSeeds$$' -seeds '$(SEEDS)' $(SEED:%=-seed %) $(FLAGS)
 
 .PHONY: chaos
 chaos: services-up ## kill processes at every crash point (N=300 POINT=)

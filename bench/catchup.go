@@ -32,7 +32,7 @@ const (
 )
 
 // catchUp measures how long a half-busy consumer needs to catch up after an episode of 429s.
-// The value is its time with lines, divided by its time with HeldInMemory.
+// The value is its time with backlogs, divided by its time with HeldInMemory.
 func (b *bench) catchUp(ctx context.Context) (result, error) {
 	capacity, err := withSteadyConsumer(ctx, inbox.HeldInMemory, (*steadyConsumer).capacity)
 	if err != nil {
@@ -57,16 +57,16 @@ func (b *bench) catchUp(ctx context.Context) (result, error) {
 		ratios = append(ratios, seconds[inbox.HeldAuto][round]/seconds[inbox.HeldInMemory][round])
 		slices.Reverse(sides) // a drift of the machine must not favour one side
 	}
-	lines, inMemory := seconds[inbox.HeldAuto], seconds[inbox.HeldInMemory]
+	backlogs, inMemory := seconds[inbox.HeldAuto], seconds[inbox.HeldInMemory]
 	if slices.Max(inMemory) >= limit.Seconds() {
 		return result{}, fmt.Errorf("catch up with HeldInMemory: not done after %s: use a quieter machine", limit)
 	}
 	details := []string{
 		fmt.Sprintf("min %.2f, max %.2f of %d rounds", slices.Min(ratios), slices.Max(ratios), b.rounds),
-		fmt.Sprintf("lines %.1f s, memory %.1f s, after %s at %.0f/s", median(lines), median(inMemory), b.round, capacity/2),
+		fmt.Sprintf("backlogs %.1f s, memory %.1f s, after %s at %.0f/s", median(backlogs), median(inMemory), b.round, capacity/2),
 	}
-	if slices.Max(lines) >= limit.Seconds() {
-		details = append(details, fmt.Sprintf("a lower bound: lines had not caught up after %s", limit))
+	if slices.Max(backlogs) >= limit.Seconds() {
+		details = append(details, fmt.Sprintf("a lower bound: backlogs had not caught up after %s", limit))
 	}
 	return result{value: median(ratios), digits: 2, details: details}, nil
 }

@@ -29,7 +29,7 @@ type underMaxRate struct {
 	backlog int
 }
 
-// drained describes a round, from the time at which the whole backlog was in its line.
+// drained describes a round, from the time at which all messages had joined the backlog.
 type drained struct {
 	// share is the rate of requests against the limit, and statements the cost of each request.
 	share, statements float64

@@ -61,7 +61,7 @@ func (c *Call) noteOtherOutage(ctx context.Context, err error) (confirms bool) {
 	b := c.breaker
 	// held is the time at which the other process made the message wait, or zero. OutageSeenElsewhere must run
 	// before the lock is taken, because it calls the inbox, which locks breakers.
-	held := request.LinesOf(ctx).OutageSeenElsewhere(b, err)
+	held := request.BacklogsOf(ctx).OutageSeenElsewhere(b, err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.confirms = !c.trial && held.After(b.answered)

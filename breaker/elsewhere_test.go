@@ -46,7 +46,7 @@ func TestBreaker_OutageSeenElsewhere(t *testing.T) {
 				}
 				stateAfter(t.Context(), nil)
 				since := time.Now()
-				held := requestkit.Lines{HeldSince: since}.Message(t.Context())
+				held := requestkit.Backlogs{HeldSince: since}.Message(t.Context())
 				if tt.answeredSince {
 					stateAfter(t.Context(), nil)
 				}

@@ -11,9 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
-// An account is the name of a circuit breaker. Its line is the stored messages that wait for that breaker,
-// or for its rate limit. The pages show whether a line grows, but no table has its past sizes. So the
-// console keeps earlier readings, which are values of [health.State], in memory.
+// An account is the name of a circuit breaker. The pages show whether its backlog grows, but no table has its
+// past sizes. So the console keeps earlier readings, which are values of [health.State], in memory.
 
 const (
 	// youngestReading is the age that a reading needs before the console compares with it.
@@ -32,7 +31,7 @@ type readings struct {
 	older, newer *health.State
 }
 
-// compare sets the growth of each line in state, and keeps state if a new reading is due.
+// compare sets the growth of each backlog in state, and keeps state if a new reading is due.
 func (r *readings) compare(state *health.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -43,7 +42,7 @@ func (r *readings) compare(state *health.State) {
 		r.older, r.newer = r.newer, state
 	}
 	if state.At.Sub(r.older.At) >= youngestReading {
-		state.CompareLines(r.older)
+		state.CompareAccountBacklogs(r.older)
 	}
 }
 
@@ -55,7 +54,7 @@ type accountList struct {
 	Pages    pager
 
 	// Total counts the matching accounts of all pages, and Down those of them whose breaker is open.
-	// AtLeast is set if not all lines were read, so that both counts are lower bounds.
+	// AtLeast is set if not all backlogs were read, so that both counts are lower bounds.
 	Total, Down int
 	AtLeast     bool
 }
@@ -75,7 +74,7 @@ func (f *frame) accounts(filter listFilter, limit int) *accountList {
 			v.Down++
 		}
 	}
-	v.AtLeast = slices.ContainsFunc(f.Snapshot.Consumers, func(c *consumer) bool { return filter.includes(c.Name) && c.Lines.HasMore })
+	v.AtLeast = slices.ContainsFunc(f.Snapshot.Consumers, func(c *consumer) bool { return filter.includes(c.Name) && c.AccountBacklogs.HasMore })
 	v.Accounts, v.Pages = pageOf(v.Accounts, "accounts", filter, limit)
 	return v
 }
@@ -92,7 +91,7 @@ func (h *Handler) accountsPage(_ context.Context, r *request) error {
 	return r.show("accounts", r.accounts(filter, pageSize))
 }
 
-// accountView is the page of one account. Waiters holds the first messages of its line.
+// accountView is the page of one account. Waiters holds the first messages of its backlog.
 type accountView struct {
 	*frame
 	health.Account
@@ -114,7 +113,7 @@ func (h *Handler) accountPage(ctx context.Context, r *request) (err error) {
 	}
 	v := accountView{frame: r.frame}
 	// The snapshot may not list this account. Its state and its count are then unknown.
-	v.Account = health.Account{Consumer: consumer, State: "unknown", Line: health.Line{Breaker: name, Messages: health.Count{Unknown: true}}}
+	v.Account = health.Account{Consumer: consumer, State: "unknown", AccountBacklog: health.AccountBacklog{Breaker: name, Messages: health.Count{Unknown: true}}}
 	if i := slices.IndexFunc(r.Snapshot.Accounts, func(a health.Account) bool { return a.Consumer == consumer && a.Breaker == name }); i >= 0 {
 		v.Account = r.Snapshot.Accounts[i]
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// hold adds n messages to the line of each account.
+// hold adds n messages to the backlog of each account.
 func (b *testBundle) hold(t *testing.T, n int, accounts ...string) {
 	t.Helper()
 	require.NoError(t, dedup.NewStore(b.Schema).Register(t.Context(), b.Pool, "shipping"))
@@ -70,7 +70,7 @@ func TestAccounts_SoleMessage(t *testing.T) {
 	}
 }
 
-// A line grew from 109 to 671 under the heading "No action required yet", and its start moved.
+// A backlog grew from 109 to 671 under the heading "No action required yet", and its start moved.
 func TestAccounts_Growth(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

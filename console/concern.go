@@ -72,7 +72,7 @@ type concernPage struct{ Address, Label string }
 // Page returns nil if the console has no page for the concern.
 func (r *row) Page() *concernPage {
 	switch {
-	case len(r.Lines.List) > 0, r.Kind == health.SharedBreaker:
+	case len(r.AccountBacklogs.List) > 0, r.Kind == health.SharedBreaker:
 		return &concernPage{link("accounts", "consumer", r.Consumer), "Show the accounts"}
 	case r.Kind == health.DeadLetters:
 		return &concernPage{link("dead", "consumer", r.Consumer), "Show the dead letters"}
@@ -156,7 +156,7 @@ func (s *snapshot) rowFor(p *health.Problem) *row {
 		return r
 	}
 	r.State = s.Consumer(p.Consumer)
-	if len(p.Lines.List) > 0 || p.Kind == health.SharedBreaker {
+	if len(p.AccountBacklogs.List) > 0 || p.Kind == health.SharedBreaker {
 		return r // no table has the past sizes of an account's backlog
 	}
 	switch p.Kind {

@@ -229,7 +229,7 @@ func TestWaiting_TimersAreScheduled(t *testing.T) {
 
 // The name of an account comes from a customer. Each page names the account as text, and
 // none calls its wait a retry.
-func TestWaiting_Lines(t *testing.T) {
+func TestWaiting_AccountBacklogs(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

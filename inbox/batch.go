@@ -80,9 +80,9 @@ func (b *batcher) adaptSize(ctx context.Context, items []*attempt.Item, results 
 		b.reporter.counters.batchesUndone.Add(1)
 		b.reporter.log().DebugContext(ctx, "batch rolled back: running its messages individually", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
 
-		// A member needs a prepare step, or its key waits in a line. That type or key joins no later
+		// A member needs a prepare step, or its key waits in a backlog. That type or key joins no later
 		// batch, so smaller batches would not help.
-		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetLine) {
+		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetBacklog) {
 			return
 		}
 	}
@@ -142,7 +142,7 @@ func (m *inflight) joinBatch() bool {
 	res := m.identify(ctx)
 	if !res.Stops() && m.copies().take(m.ID, m) == nil {
 		res = m.finishAdmission(ctx)
-		if !res.Stops() && m.in.batcher.accepts(&m.Item, m.isSuspect()) && !m.line.ForbidsBatch() {
+		if !res.Stops() && m.in.batcher.accepts(&m.Item, m.isSuspect()) && !m.backlog.ForbidsBatch() {
 			return true
 		}
 	}

@@ -112,7 +112,7 @@ func TestKey_FollowsThatOfAWebhook(t *testing.T) {
 
 // An open breaker holds a customer's first invoice. The next ones need no call, but wait in the
 // inbox too, also the one that its broker is about to drop.
-func TestKey_LineOfHeldMessages(t *testing.T) {
+func TestKey_BacklogOfHeldMessages(t *testing.T) {
 	t.Parallel()
 
 	b, provider, source := setup(t), inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour, OpenMax: time.Hour}), newScripted()

@@ -14,8 +14,8 @@ import (
 //
 // A row is a message that is stored in the inbox's table, for example until its retry. To ready a row is to
 // make it due. The poller takes due rows under a lease. By default, the first lease that a row gets is short,
-// so that another process soon takes over after a crash. A line is the rows that wait for one breaker or its
-// rate limit. A key is stuck if its rows wait for a predecessor that is gone.
+// so that another process soon takes over after a crash. A key is stuck if its rows wait for a predecessor
+// that is gone.
 //
 // A row is misdated if it was written while the database's clock was fast, so that its dates lie in the future.
 // A timer is abandoned if its consumer has stopped, for example because it was renamed.
@@ -25,8 +25,8 @@ import (
 //	Poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
 //	Poller.renewAll         renews their leases            three times in a first lease
 //	Queue.checkDates        readies misdated rows          every minute, or less often
-//	lines.Tracker.WatchKeys   checks the keys in lines       up to ten times a second, while keys wait in lines
-//	lines.Tracker.Invite    asks MaxRate for turns         before each turn, while its messages wait in lines
+//	backlogs.Tracker.WatchKeys   checks the keys in backlogs       up to ten times a second, while keys wait in backlogs
+//	backlogs.Tracker.Invite    asks MaxRate for turns         before each turn, while its messages wait in backlogs
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
 //	retention.RetryWrite    records the settings           every StatementTimeout, if a write has failed
 //	scheduler.keepClockSet  repairs a schedule's timer     every minute
@@ -37,8 +37,8 @@ import (
 //
 //	Inbox.checkBlocked      reports blocked keys           every 10 seconds
 //	stuckRows.resume        readies rows of stuck keys     every 2 seconds, or less often
-//	lines.Turns.search      finds other processes' lines   every 2 seconds
-//	lines.Turns.Take        takes the rows of lines        when their breakers allow it
+//	backlogs.Turns.search      finds other processes' backlogs   every 2 seconds
+//	backlogs.Turns.Take        takes the rows of backlogs        when their breakers allow it
 //
 // Each source has these, and so has the poller. [run.startLoops] starts them:
 //
@@ -60,8 +60,8 @@ func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 		defer in.activity.Attend(nil)() // the activity is written regularly until the poller ends
 		in.serve(ctx, p, draining, func(r *run) {
 			r.helpers.Go(func() { in.retention.Purge(ctx) })
-			r.helpers.Go(func() { in.lines.WatchKeys(ctx) })
-			r.helpers.Go(func() { in.lines.Invite(ctx) })
+			r.helpers.Go(func() { in.backlogs.WatchKeys(ctx) })
+			r.helpers.Go(func() { in.backlogs.Invite(ctx) })
 			r.helpers.Go(func() { in.retention.RetryWrite(ctx) })
 			r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
 			r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })

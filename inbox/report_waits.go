@@ -85,7 +85,7 @@ func (m *inflight) reportHolder(ctx context.Context) bool {
 // reportPace records that a long backlog advances under its MaxRate, if the message has left one. Otherwise an
 // operator could not tell that backlog from one that has stopped.
 func (m *inflight) reportPace(ctx context.Context, outcome handler.Outcome) {
-	if outcome != handler.Stored && m.line.HasWaitedForRate() {
-		m.in.activity.Note(ctx, activity.Condition{Kind: activity.Paced, Subject: m.Row.Line.String, Reason: "the backlog advances"}, nil)
+	if outcome != handler.Stored && m.backlog.HasWaitedForRate() {
+		m.in.activity.Note(ctx, activity.Condition{Kind: activity.Paced, Subject: m.Row.Backlog.String, Reason: "the backlog advances"}, nil)
 	}
 }

@@ -102,7 +102,7 @@ func TestTimerName_MoveNeverRunsItTwice(t *testing.T) {
 				works(t, b.Inbox(t, effect, inbox.Config{}))
 			}
 		},
-		"Line": func(t *testing.T, b *testBundle) func() {
+		"Backlog": func(t *testing.T, b *testBundle) func() {
 			provider := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour, OpenMax: time.Hour})
 			provider.GoesDown()
 			cfg := inbox.Config{Held: inbox.HeldInInbox}

@@ -117,7 +117,7 @@ func TestRateLimit_Hold(t *testing.T) {
 	tests := []struct {
 		name, retryAfter string
 		refused          []byte
-		hasLine          bool
+		hasBacklog       bool
 		timeout          time.Duration
 		wantSleep        time.Duration
 		wantLeft         time.Duration // 0: the request is sent
@@ -126,7 +126,7 @@ func TestRateLimit_Hold(t *testing.T) {
 		{name: "TwoMessages", retryAfter: "2", refused: []byte{1, 2}, timeout: time.Hour, wantSleep: 2 * time.Second},
 		{name: "OutsideAnInbox", retryAfter: "2", refused: []byte{0}, timeout: time.Hour, wantSleep: 2 * time.Second},
 		{name: "LongHold", retryAfter: "60", refused: []byte{1, 2}, timeout: time.Hour, wantSleep: 2500 * time.Millisecond, wantLeft: 57500 * time.Millisecond},
-		{name: "InALine", retryAfter: "2", refused: []byte{1, 2}, hasLine: true, timeout: time.Hour, wantLeft: 2 * time.Second},
+		{name: "InABacklog", retryAfter: "2", refused: []byte{1, 2}, hasBacklog: true, timeout: time.Hour, wantLeft: 2 * time.Second},
 		{name: "ShortDeadline", retryAfter: "2", refused: []byte{1, 2}, timeout: 2 * time.Second, wantSleep: 500 * time.Millisecond, wantLeft: 1500 * time.Millisecond},
 	}
 	for _, tt := range tests {
@@ -141,7 +141,7 @@ func TestRateLimit_Hold(t *testing.T) {
 				h.serve = answer(http.StatusOK)
 				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 				defer cancel()
-				ctx = requestkit.Lines{HasLine: tt.hasLine}.Message(ctx)
+				ctx = requestkit.Backlogs{HasBacklog: tt.hasBacklog}.Message(ctx)
 				began := time.Now()
 
 				err := h.post(ctx, 9)
@@ -317,14 +317,14 @@ func TestRateLimit_RowRemembersTheRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newLimitedHost("60", httpbreaker.Config{})
 		for message := range byte(5) {
-			require.Error(t, h.post(&request.Message{Context: t.Context(), Lines: requestkit.Lines{}, WasRateLimited: true}, message+1))
+			require.Error(t, h.post(&request.Message{Context: t.Context(), Backlogs: requestkit.Backlogs{}, WasRateLimited: true}, message+1))
 		}
 
 		require.Equal(t, 5, h.requests)
 	})
 }
 
-// A message has sent a mail, which a wait in the line would repeat. It sleeps through a short
+// A message has sent a mail, which a wait in the backlog would repeat. It sleeps through a short
 // hold, but keeps no worker for a hold that would outlast its sleep.
 func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
 	t.Parallel()
@@ -345,7 +345,7 @@ func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
 				h, began := newLimitedHost(tt.retryAfter, httpbreaker.Config{}), time.Now()
 				require.Error(t, h.post(t.Context(), 0))
 				h.serve = answer(http.StatusOK)
-				sender := requestkit.Lines{HasLine: true}.Message(t.Context())
+				sender := requestkit.Backlogs{HasBacklog: true}.Message(t.Context())
 				sender.Log.NoteWritten(true)
 				ctx, cancel := context.WithTimeout(sender, tt.timeout)
 				defer cancel()

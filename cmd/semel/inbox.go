@@ -353,7 +353,7 @@ func inboxStatusObject(st *inboxstore.Status) output.Object {
 	return output.Object{"consumers": consumers, "at_least": st.AtLeast}
 }
 
-// storedTimes returns the times of a stored message. For a message in a breaker's line, ReadyAt is only an
+// storedTimes returns the times of a stored message. For a message in a breaker's backlog, ReadyAt is only an
 // upper bound, and its label says so.
 func storedTimes(r *inboxstore.Record) []namedTime {
 	ready := "ready"

@@ -16,8 +16,7 @@ import (
 )
 
 // semel inbox accounts lists the accounts for which messages wait. An account is the name of a circuit breaker,
-// such as that of one customer at a provider. Its line is the stored messages that wait for that breaker, or for
-// its rate limit. A waiter is a message of a line that is the first of its key.
+// such as that of one customer at a provider. A waiter is a message of a backlog that is the first of its key.
 
 const accountsNote = `An account is the name of a circuit breaker, so it can also be a whole provider. It is down while
 that breaker is open, and otherwise rate limited. Its state is unknown unless a process of its consumer is reporting.
@@ -55,7 +54,7 @@ func inboxAccounts(c *invocation) runFunc {
 			}
 			state.Consumers = slices.DeleteFunc(state.Consumers, func(of *health.Consumer) bool { return *consumer != "" && of.Name != *consumer })
 			for _, of := range state.Consumers {
-				if of.WaitsAsAWhole() && !*asJSON { // it has an outage that may hold up more than one line
+				if of.WaitsAsAWhole() && !*asJSON { // it has an outage that may hold up more than one backlog
 					fmt.Fprintf(c.stdout, "all of %q is waiting, which is not counted here: see semel status\n", of.Name)
 				}
 			}
@@ -67,8 +66,8 @@ func inboxAccounts(c *invocation) runFunc {
 	}
 }
 
-// readTwice reads the state, waits for the duration over, and reads it again to learn how much each line has
-// grown. It reads only once if over is 0 or there is no line.
+// readTwice reads the state, waits for the duration over, and reads it again to learn how much each backlog has
+// grown. It reads only once if over is 0 or there is no backlog.
 func readTwice(ctx context.Context, store health.Store, conn *pgx.Conn, over time.Duration) (*health.State, error) {
 	read := func() (*health.State, error) {
 		ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
@@ -86,14 +85,14 @@ func readTwice(ctx context.Context, store health.Store, conn *pgx.Conn, over tim
 		return nil, context.Cause(ctx)
 	}
 	second, err := read()
-	second.CompareLines(first)
+	second.CompareAccountBacklogs(first)
 	return second, err
 }
 
 func printAccounts(w io.Writer, state *health.State, limit int, asJSON bool) error {
 	accounts := state.Accounts()
 	shown := accounts[:min(len(accounts), limit)]
-	total := health.Count{N: int64(len(accounts)), AtLeast: slices.ContainsFunc(state.Consumers, func(c *health.Consumer) bool { return c.Lines.HasMore })}
+	total := health.Count{N: int64(len(accounts)), AtLeast: slices.ContainsFunc(state.Consumers, func(c *health.Consumer) bool { return c.AccountBacklogs.HasMore })}
 	switch {
 	case asJSON:
 		o := output.Object{"accounts": output.Objects(shown, accountObject)}
@@ -114,10 +113,10 @@ func printAccounts(w io.Writer, state *health.State, limit int, asJSON bool) err
 	return err
 }
 
-// accountObject returns the JSON form of an account. growth is the change of its line's size between the two
+// accountObject returns the JSON form of an account. growth is the change of its backlog's size between the two
 // reads of readTwice, or null if that is unknown.
 func accountObject(a health.Account) output.Object {
-	o := lineObject(a.Line)
+	o := backlogObject(a.AccountBacklog)
 	o["consumer"], o["state"], o["growth"] = a.Consumer, a.State, nil
 	if a.Growth.Over > 0 {
 		o["growth"], o["growth_over_seconds"] = a.Growth.By, a.Growth.Over.Seconds()

@@ -262,7 +262,7 @@ func summaryObject(o *health.Overview, c *health.Summary) output.Object {
 	if s := &c.Stored; o.CountErr(health.PartMessages) == nil {
 		out["stored"] = output.Object{"ready": s.Ready, "taken": s.Taken, "delayed": s.Delayed, "behind": s.Behind, "parked": s.Parked, "scheduled": s.Scheduled, "at_least": c.StoredAtLeast}
 	}
-	putLines(out, o, &c.Lines)
+	putAccountBacklogs(out, o, &c.AccountBacklogs)
 	return out
 }
 

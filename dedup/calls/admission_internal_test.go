@@ -157,7 +157,7 @@ func (s scene) play(t *testing.T) (f fate) {
 	defer cancel()
 	message := &request.Message{
 		Context:    handler.WithCause(ctx, &handler.Cause{MessageID: [16]byte{1}, Attempt: 1}),
-		Lines:      sceneBacklogs{requestkit.Lines{HasLine: s.hasBacklog}, s.fromBacklog},
+		Backlogs:   sceneBacklogs{requestkit.Backlogs{HasBacklog: s.hasBacklog}, s.fromBacklog},
 		FromCaller: s.from == process,
 	}
 	if s.afterMail {
@@ -197,7 +197,7 @@ func resultOf(err error) string {
 
 // sceneBacklogs stands for the inbox's backlogs.
 type sceneBacklogs struct {
-	requestkit.Lines
+	requestkit.Backlogs
 
 	fromBacklog bool
 }

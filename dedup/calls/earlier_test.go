@@ -241,7 +241,7 @@ func TestRateLimit_AfterAPlainClient(t *testing.T) {
 	b, plain, limited := setup(t), sending(t, false), answering(t, "120", "", 429)
 	beginHold(t, limited)
 
-	err := b.doInLine(t, func(ctx context.Context, key string) ([]byte, error) {
+	err := b.doInBacklog(t, func(ctx context.Context, key string) ([]byte, error) {
 		plain(ctx, http.MethodDelete, "")
 		ctx, cancel := context.WithTimeout(ctx, time.Millisecond) // shortens the sleep
 		defer cancel()

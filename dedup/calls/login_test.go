@@ -56,7 +56,7 @@ func TestLogin_Incidents(t *testing.T) {
 		"Revoked":        {[]func(*carrier){revoke, revoke}, 2},
 		"RevokedAndDown": {[]func(*carrier){revoke, func(c *carrier) { revoke(c); down(c) }}, 2},
 	} {
-		for _, way := range []string{"Line", "Gate", "Rate"} {
+		for _, way := range []string{"Backlog", "Gate", "Rate"} {
 			t.Run(name+"/"+way, func(t *testing.T) {
 				t.Parallel()
 
@@ -163,7 +163,7 @@ func TestLogin_ExpiredSecret(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	for way, status := range map[string]int{"Line": http.StatusBadRequest, "Gate": http.StatusUnauthorized} {
+	for way, status := range map[string]int{"Backlog": http.StatusBadRequest, "Gate": http.StatusUnauthorized} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
 

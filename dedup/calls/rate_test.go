@@ -59,7 +59,7 @@ func TestRate_KeepsTheLimit(t *testing.T) {
 	t.Parallel()
 
 	const messages, n, per = 20, 5, 100 * time.Millisecond
-	for _, way := range []string{"Line", "Gate", "AskFirst", "AskFirstGate", "TwoWrites", "HiddenError", "MaxConcurrent"} {
+	for _, way := range []string{"Backlog", "Gate", "AskFirst", "AskFirstGate", "TwoWrites", "HiddenError", "MaxConcurrent"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
 
@@ -106,7 +106,7 @@ func (c *carrier) ledgerOn(t *testing.T, pool *pgxpool.Pool) *calls.Ledger {
 }
 
 // One account has used its only turn of the hour, and more of its messages wait than there are workers. They wait in
-// its line, and the messages of other accounts pass.
+// its backlog, and the messages of other accounts pass.
 func TestRate_OtherAccountsPass(t *testing.T) {
 	t.Parallel()
 
@@ -123,7 +123,7 @@ func TestRate_OtherAccountsPass(t *testing.T) {
 
 	c.publish(t, waiting+others)
 
-	testkit.Await(t, "the line, and the other accounts", func() bool {
+	testkit.Await(t, "the backlog, and the other accounts", func() bool {
 		return c.Count(t, `SELECT count(*) FROM inbox_messages WHERE waits_for = 'busy'`) == waiting-1 && in.Stats().Processed == 1+others
 	})
 	require.Len(t, c.received(), 1+others)
@@ -153,8 +153,8 @@ func TestRate_KeepsTheOrderOfAKey(t *testing.T) {
 	}
 }
 
-// Three processes drain one line. They run a message only when it has a turn, so nearly no try is in vain.
-func TestRate_LinesTakeOnlyInvitedMessages(t *testing.T) {
+// Three processes drain one backlog. They run a message only when it has a turn, so nearly no try is in vain.
+func TestRate_BacklogsTakeOnlyInvitedMessages(t *testing.T) {
 	t.Parallel()
 
 	const messages = 40
@@ -166,7 +166,7 @@ func TestRate_LinesTakeOnlyInvitedMessages(t *testing.T) {
 
 	require.Equal(t, tally{Effects: messages}, c.play(t, messages))
 
-	// The epoch counts the tries. The first one puts a message into the line.
+	// The epoch counts the tries. The first one puts a message into the backlog.
 	require.Less(t, c.Count(t, `SELECT sum(epoch)::int FROM calls`), messages*5/2)
 }
 

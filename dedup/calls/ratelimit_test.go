@@ -132,10 +132,10 @@ func beginHold(t *testing.T, send calls.Func) {
 	require.True(t, request.IsRateLimited(err))
 }
 
-// doInLine makes the call for a message that can join a line.
-func (b *testBundle) doInLine(t *testing.T, call calls.Func, o calls.Options) error {
+// doInBacklog makes the call for a message that can join a backlog.
+func (b *testBundle) doInBacklog(t *testing.T, call calls.Func, o calls.Options) error {
 	t.Helper()
-	ctx := requestkit.Lines{HasLine: true}.Message(b.context(t.Context()))
+	ctx := requestkit.Backlogs{HasBacklog: true}.Message(b.context(t.Context()))
 	_, err := b.ledger.Do(ctx, b.msg, step, call, o)
 	return err
 }
@@ -151,17 +151,17 @@ func TestRateLimit_KnownHoldRecordsNothing(t *testing.T) {
 			b, send := setup(t), answering(t, "120", "", 429)
 			keyless := calls.Options{KeyTTL: calls.NoKeys, RateLimitMeansNotDone: true}
 			if first == "Refused" {
-				require.True(t, request.IsRateLimited(b.doInLine(t, send, keyless)))
+				require.True(t, request.IsRateLimited(b.doInBacklog(t, send, keyless)))
 			}
 			beginHold(t, send)
 
 			for range 3 {
-				require.ErrorIs(t, b.doInLine(t, send, keyless), request.ErrHeld)
+				require.ErrorIs(t, b.doInBacklog(t, send, keyless), request.ErrHeld)
 			}
 
 			require.Equal(t, row{State: "ready", Generation: 1, Attempts: 1}, b.row(t))
 			b.msg = &handler.Message{ID: "of another account"}
-			require.NoError(t, b.doInLine(t, b.provider.call, keyless))
+			require.NoError(t, b.doInBacklog(t, b.provider.call, keyless))
 		})
 	}
 }
@@ -172,7 +172,7 @@ func TestRateLimit_ShortHold(t *testing.T) {
 	services.Slow(t)
 
 	keyless := calls.Options{KeyTTL: calls.NoKeys, Timeout: time.Minute}
-	t.Run("WithoutALine", func(t *testing.T) {
+	t.Run("WithoutABacklog", func(t *testing.T) {
 		t.Parallel()
 
 		b, send := setup(t), answering(t, "1", "", 429, 200)
@@ -187,7 +187,7 @@ func TestRateLimit_ShortHold(t *testing.T) {
 
 		b, token, send := setup(t), answering(t, "", "", 200), answering(t, "1", "", 429, 200)
 
-		require.NoError(t, b.doInLine(t, func(ctx context.Context, key string) ([]byte, error) {
+		require.NoError(t, b.doInBacklog(t, func(ctx context.Context, key string) ([]byte, error) {
 			_, _ = token(ctx, key)
 			beginHold(t, send)
 			return send(ctx, key)
@@ -215,7 +215,7 @@ func TestRateLimit_KeyExpiry(t *testing.T) {
 
 			b, send := setup(t), answering(t, "120", "", tt.status, 429)
 			requireLeft := func(want time.Duration) time.Duration {
-				left, ok := request.ExpiresIn(b.doInLine(t, send, tt.opts))
+				left, ok := request.ExpiresIn(b.doInBacklog(t, send, tt.opts))
 				require.Equal(t, tt.expires, ok)
 				if !ok {
 					return 100 * time.Hour
@@ -231,7 +231,7 @@ func TestRateLimit_KeyExpiry(t *testing.T) {
 			b.age(t, requireLeft(20*time.Minute)-time.Minute)
 			b.ledger = b.newLedger(t)
 
-			require.NoError(t, b.doInLine(t, b.provider.call, tt.opts))
+			require.NoError(t, b.doInBacklog(t, b.provider.call, tt.opts))
 		})
 	}
 }

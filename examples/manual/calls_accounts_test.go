@@ -55,7 +55,7 @@ func TestCharges_RateLimitDelaysOnlyItsAccount(t *testing.T) {
 	awaitRows(t, db.Pool, 3, `receipts WHERE status = 'succeeded'`)
 }
 
-// The line of a closed account also holds a message of an open one, behind its key.
+// The backlog of a closed account also holds a message of an open one, behind its key.
 func TestSkipClosed(t *testing.T) {
 	t.Parallel()
 

@@ -181,10 +181,10 @@ func (c *tested) runDue(ctx context.Context) (*inboxstore.Record, error) {
 	return awaited, err
 }
 
-// canRun reports whether a message runs without a retry's delay. One in a line runs when its provider allows.
+// canRun reports whether a message runs without a retry's delay. One in a backlog runs when its provider allows.
 func canRun(r inboxstore.Record) bool {
-	isInLine := r.State == inboxstore.StateDelayed && !r.WaitsSince.IsZero()
-	return r.State == inboxstore.StateReady || r.State == inboxstore.StateTaken || isInLine
+	isInBacklog := r.State == inboxstore.StateDelayed && !r.WaitsSince.IsZero()
+	return r.State == inboxstore.StateReady || r.State == inboxstore.StateTaken || isInBacklog
 }
 
 // retryFailed makes the messages due that wait for a retry. It returns one of them, or nil.

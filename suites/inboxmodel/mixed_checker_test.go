@@ -306,9 +306,9 @@ func (c *checker) mustPrecedeBestEffort(first, second *fate, waited period) bool
 	all := func(m *fate, is func(handover) bool) bool {
 		return !slices.ContainsFunc(m.handovers, func(h handover) bool { return h.at <= waited.to && !is(h) })
 	}
-	mayBeInLine := !all(first, func(h handover) bool { return h.to.settings.has(heldInMemory) || h.way != "" })
-	if mayBeInLine && !all(second, func(h handover) bool { return h.way == "" || h.stores() }) {
-		return false // Process waits for no line
+	mayBeInBacklog := !all(first, func(h handover) bool { return h.to.settings.has(heldInMemory) || h.way != "" })
+	if mayBeInBacklog && !all(second, func(h handover) bool { return h.way == "" || h.stores() }) {
+		return false // Process waits for no backlog
 	}
 	followsNearLimit := slices.ContainsFunc(c.fates, func(other *fate) bool {
 		return other.Key == first.Key && !all(other, func(h handover) bool { return !h.nearLimit })

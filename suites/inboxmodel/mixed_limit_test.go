@@ -20,7 +20,7 @@ import (
 )
 
 // One account is limited during a deploy, while the later messages of its key need the other account.
-func TestMixed_Lines(t *testing.T) {
+func TestMixed_Backlogs(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 

@@ -37,7 +37,7 @@ import (
 //	mixed_pause_test.go     the operator's pause
 //	mixed_timer_test.go     timers, and their promises
 //	mixed_exclusion_test.go one handler of a key at a time
-//	mixed_limit_test.go     rate limits and lines
+//	mixed_limit_test.go     rate limits and backlogs
 //	mixed_serial_test.go    Serial, and its order across keys
 //	mixed_webhook_test.go   Store as the only way in, with callers that hang up
 //	mixed_restore_test.go   backup and restore, and their promises

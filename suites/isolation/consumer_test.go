@@ -76,7 +76,7 @@ func TestConsumer(t *testing.T) {
 
 			sendWave(0)
 			testkit.Never(t, "the end of the trouble", betweenWaves, func() bool { return handled() > wave })
-			for _, msg := range msgs[:parties] { // new keys, which wait behind no line
+			for _, msg := range msgs[:parties] { // new keys, which wait behind no backlog
 				require.NoError(t, queue.Publish(t.Context(), []*handler.Message{{ID: msg.ID + "/late", Payload: msg.Payload}})[0])
 			}
 			sendWave(wave)

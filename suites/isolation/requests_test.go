@@ -24,7 +24,7 @@ import (
 )
 
 // startPreparing runs a consumer whose messages make their requests in prepare.
-func (b *linesBundle) startPreparing(t *testing.T, workers int, prepare func(context.Context, *handler.Message) error) *replica {
+func (b *backlogsBundle) startPreparing(t *testing.T, workers int, prepare func(context.Context, *handler.Message) error) *replica {
 	t.Helper()
 	r := &replica{queue: memory.NewQueue("payments"), Inbox: b.InboxOn(t, b.NewPool(t, 6), "payments", recordEffect, inbox.Config{
 		Workers: workers, Prepare: prepare, HandlerTimeout: time.Hour, DrainTimeout: time.Second,
@@ -34,7 +34,7 @@ func (b *linesBundle) startPreparing(t *testing.T, workers int, prepare func(con
 }
 
 // Twelve accounts hang behind Breaker.Do, and get new messages whenever a trial is due. Those must leave the
-// trials to the lines, which take at most half of the workers.
+// trials to the backlogs, which take at most half of the workers.
 func TestBreakerDo_TrialsLeaveWorkers(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -46,7 +46,7 @@ func TestBreakerDo_TrialsLeaveWorkers(t *testing.T) {
 		breakers[name] = breaker.New(name, breaker.Config{Failures: 1, OpenFor: time.Millisecond, TrialTimeout: time.Hour})
 	}
 	var hanging atomic.Int64
-	b := setupLines(t)
+	b := setupBacklogs(t)
 	r := b.startPreparing(t, workers, func(ctx context.Context, msg *handler.Message) error {
 		account, _, _ := strings.Cut(msg.ID, "/")
 		return breakers[account].Do(ctx, func(ctx context.Context) error {
@@ -66,7 +66,7 @@ func TestBreakerDo_TrialsLeaveWorkers(t *testing.T) {
 		}
 	}
 	sendToAll()
-	testkit.Await(t, "all lines, and their trials", func() bool { return r.Stats().Stored == accounts && hanging.Load() >= workers/2 })
+	testkit.Await(t, "all backlogs, and their trials", func() bool { return r.Stats().Stored == accounts && hanging.Load() >= workers/2 })
 
 	sendToAll()
 	r.send(t, b.payments("healthy", wave, wave))
@@ -76,8 +76,8 @@ func TestBreakerDo_TrialsLeaveWorkers(t *testing.T) {
 }
 
 // Each message looks something up in a directory, and then calls an account that always asks for a short wait.
-// The lookup may be repeated, so the messages join their line instead of sleeping in the workers.
-func TestLines_LookupBeforeALimit(t *testing.T) {
+// The lookup may be repeated, so the messages join their backlog instead of sleeping in the workers.
+func TestBacklogs_LookupBeforeALimit(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
@@ -86,7 +86,7 @@ func TestLines_LookupBeforeALimit(t *testing.T) {
 		t.Run(place, func(t *testing.T) {
 			t.Parallel()
 
-			b := setupLines(t)
+			b := setupBacklogs(t)
 			transport := httpbreaker.New(httpbreaker.Config{Logger: silent(), Base: endpoint{status: func(r *http.Request) int {
 				if !isTroubled(r.URL.Host) {
 					return http.StatusOK

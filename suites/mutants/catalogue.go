@@ -81,8 +81,8 @@ func catalogue() []mutant {
 		{"default-overtakes", []proof{ // a service on Kafka lets later records pass a retry
 			unit(".", "TestOrdering_RetryOnKafka"),
 		}},
-		{"overtake-line", []proof{ // a message ignores its predecessor that waits for a rate limit
-			unit("./suites/inboxmodel", "TestMixed_Lines"),
+		{"overtake-backlog", []proof{ // a message ignores its predecessor that waits for a rate limit
+			unit("./suites/inboxmodel", "TestMixed_Backlogs"),
 			chaos("memory", "in-line", 2, "reordered"),
 		}},
 		{"shared-handler-lock", []proof{ // two processes run handlers of one key at once
@@ -101,7 +101,7 @@ func catalogue() []mutant {
 		{"only-quick-attempts", []proof{ // by default, a message is dead after its attempts in memory
 			progress("NoOperator", "a passing fault has left a dead letter"),
 		}},
-		{"turn-awaited-in-worker", []proof{ // under MaxRate, a request sleeps in its worker and joins no line
+		{"turn-awaited-in-worker", []proof{ // under MaxRate, a request sleeps in its worker and joins no backlog
 			progress("Limit", "a healthy key waits"),
 		}},
 		{"failed-login-is-sent", []proof{ // a request whose login has failed counts as sent

@@ -56,9 +56,9 @@ type batch struct {
 	// unclaimed counts the messages that the batch's claim did not win.
 	unclaimed int64
 
-	// meetsLine reports that a message with one of the batch's keys waits in a breaker's line. The batch
+	// meetsBacklog reports that a message with one of the batch's keys waits in a breaker's backlog. The batch
 	// could overtake that message, so it is undone.
-	meetsLine bool
+	meetsBacklog bool
 
 	// collections has the messages that are gathered for [handler.Batch] and [handler.Queued].
 	collections []*collection
@@ -186,14 +186,14 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		return nil
 	})
 
-	// keys and seqs collect the messages that must not overtake a line, see line.go.
+	// keys and seqs collect the messages that must not overtake a backlog, see backlog.go.
 	var unordered []*part
 	var keys, seqs []int64
 	for i := range tx.parts {
 		p := &tx.parts[i]
 		r.queueChecks(b, p.Item, &p.checks)
 		r.queueLeaseCheck(b, p)
-		if p.FollowsLine {
+		if p.FollowsBacklog {
 			keys = append(keys, stored.KeyHash(p.Message.Key).Int64)
 			if p.Row != nil {
 				seqs = append(seqs, p.Row.Seq)
@@ -210,7 +210,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		}
 	}
 	if len(keys) > 0 {
-		r.rows.QueueAnyInLine(b, keys, seqs, &tx.batch.meetsLine)
+		r.rows.QueueAnyInBacklog(b, keys, seqs, &tx.batch.meetsBacklog)
 	}
 	r.queueRemoval(b, unordered)
 }

@@ -14,14 +14,14 @@ import (
 func (r *Runner) queueClaimForm(b *pgx.Batch, it *Item, entry dedup.Entry, limits dedupstore.Limits) {
 	form := dedupstore.Form{HasRow: it.Row != nil}
 	if it.Plan.Work == result.Handle {
-		form.RemovesRow, form.LocksKey, form.ChecksLine = it.removesRowAtClaim(), it.needsHandlerLock(), it.checksLine()
+		form.RemovesRow, form.LocksKey, form.ChecksBacklog = it.removesRowAtClaim(), it.needsHandlerLock(), it.checksBacklog()
 		form.YieldsKey = form.LocksKey && form.HasRow && it.Ordered
 	}
 	claim := r.claims.QueueClaim(b, entry, form, limits)
 	if form.LocksKey {
 		claim.Arguments = append(claim.Arguments, r.handlerLock.number(it))
 	}
-	if form.ChecksLine || form.YieldsKey { // [receiptReader] reads their column
+	if form.ChecksBacklog || form.YieldsKey { // [receiptReader] reads their column
 		claim.Arguments = append(claim.Arguments, stored.KeyHash(it.Message.Key), it.seq())
 	}
 }

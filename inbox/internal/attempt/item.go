@@ -32,9 +32,9 @@ type Item struct {
 	// Ordered reports that the message keeps its place in its key, also after a failure.
 	Ordered bool
 
-	// FollowsLine reports that an unordered message must wait if an earlier message of its key is in a line.
-	// See line.go.
-	FollowsLine bool
+	// FollowsBacklog reports that an unordered message must wait if an earlier message of its key is in a backlog.
+	// See backlog.go.
+	FollowsBacklog bool
 
 	// OnlyOn, if set, is the server for which the message was read. Another server may lack
 	// the commits of earlier messages, so the message must not run or be stored there.

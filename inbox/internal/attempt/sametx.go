@@ -75,7 +75,7 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 		case p.Ordered:
 			targets = append(targets, &p.checks.lacksHandlerLock)
 		default:
-			targets = append(targets, &p.checks.line)
+			targets = append(targets, &p.checks.backlog)
 		}
 		_ = rows.Scan(targets...) // rows.Err returns its error
 	}

@@ -42,8 +42,8 @@ func setup(gates []*breaker.Breaker, workers int) *testBundle {
 	w := &testBundle{dispatcher: lanes.New(workers), down: map[*breaker.Breaker]bool{}}
 	w.Monitor = availability.New(availability.Config{
 		Dispatcher: w.dispatcher, Gates: gates, Probe: w.probe, Report: w.report,
-		HasLine: func(*breaker.Breaker) bool { return false },
-		Delay:   50 * time.Millisecond, MaxDelay: 5 * time.Second, RetrialDelay: time.Second,
+		HasBacklog: func(*breaker.Breaker) bool { return false },
+		Delay:      50 * time.Millisecond, MaxDelay: 5 * time.Second, RetrialDelay: time.Second,
 	})
 	w.needs = func(string) []*breaker.Breaker { return gates }
 	w.source, w.intake = w.newSource(nil)

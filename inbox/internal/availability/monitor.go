@@ -29,9 +29,9 @@ type Config struct {
 	// Probe tests the database.
 	Probe func(context.Context) error
 
-	// HasLine reports whether stored messages wait for a breaker. The poller then lets them test the
-	// dependency (see package lines), so the monitor needs no message for that.
-	HasLine func(*breaker.Breaker) bool
+	// HasBacklog reports whether stored messages wait for a breaker. The poller then lets them test the
+	// dependency (see package backlogs), so the monitor needs no message for that.
+	HasBacklog func(*breaker.Breaker) bool
 
 	// Report is called when an outage begins. The monitor calls the returned function when the wait ends.
 	Report func(context.Context, Outage) (ended func(recovered bool))
@@ -142,7 +142,7 @@ func (m *Monitor) WaitFor(e *lanes.Entry, b *breaker.Breaker, cause error, probe
 }
 
 // Notice begins an outage of b's dependency, unless b is closed. It serves a message that waits in the inbox,
-// in the line of b, and so does not call [Monitor.WaitFor].
+// in the backlog of b, and so does not call [Monitor.WaitFor].
 //
 // The caller must work for a source that is between [Monitor.Add] and [Monitor.Remove]. An outage needs a
 // goroutine, and the monitor runs goroutines only while it has sources.

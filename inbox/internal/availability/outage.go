@@ -100,10 +100,10 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 			continue
 		}
 
-		// If no message in memory waits for an ordinary dependency, only a line keeps its outage going.
+		// If no message in memory waits for an ordinary dependency, only a backlog keeps its outage going.
 		trial := m.nextTrial(ctx, o, changed)
 		if trial == nil && !o.AffectsAll {
-			if !m.cfg.HasLine(o.Breaker) {
+			if !m.cfg.HasBacklog(o.Breaker) {
 				break
 			}
 			sleepOrWake(ctx, m.cfg.RetrialDelay, changed)

@@ -211,7 +211,7 @@ func TestDispatcher_RandomWalk(t *testing.T) {
 	}
 }
 
-// Many lines supply preferred entries without end. The other entries still get slots.
+// Many backlogs supply preferred entries without end. The other entries still get slots.
 func TestDispatcher_PreferredLeaveSlots(t *testing.T) {
 	t.Parallel()
 
@@ -229,7 +229,7 @@ func TestDispatcher_PreferredLeaveSlots(t *testing.T) {
 	require.True(t, slices.Equal(slices.Concat(entries{first}, preferred[:3], entries{ordinary}, preferred[3:]), s.started))
 }
 
-// A delivery steps aside for its line. Rows and callers pass it, but later deliveries do not.
+// A delivery steps aside for its backlog. Rows and callers pass it, but later deliveries do not.
 func TestDispatcher_StepAside(t *testing.T) {
 	t.Parallel()
 

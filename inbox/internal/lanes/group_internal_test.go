@@ -104,7 +104,7 @@ func TestSubmit(t *testing.T) {
 	require.Zero(t, running+waiting)
 }
 
-// While a line supplied preferred entries, the others got every fourth slot one by one, and not as a group.
+// While a backlog supplied preferred entries, the others got every fourth slot one by one, and not as a group.
 func TestGroup_BetweenPreferred(t *testing.T) {
 	t.Parallel()
 

@@ -24,7 +24,7 @@ type Carried struct {
 	failedCalls []FailedCall
 	attempts    int
 
-	inLine bool
+	inBacklog bool
 }
 
 // Carry returns the history that a message carries to its next delivery, and whether there is any. The
@@ -42,17 +42,17 @@ func Carry(h *History, outcome handler.Outcome, keepsPlace bool) (c Carried, ok 
 		return c, hasStalls || h.Plan.Claim != nil || hasFailedCall || failedInPlace
 	case handler.Stored:
 		c = Carried{failedCalls: h.FailedCalls, attempts: h.Failures.Attempts, relapses: h.Relapses}
-		if h.Plan.Place != nil { // in a line, the message keeps its stalls, as it would in memory
-			c.inLine, c.stalls = true, h.Stalls
+		if h.Plan.Place != nil { // in a backlog, the message keeps its stalls, as it would in memory
+			c.inBacklog, c.stalls = true, h.Stalls
 		}
-		return c, hasFailedCall || c.inLine && hasStalls
+		return c, hasFailedCall || c.inBacklog && hasStalls
 	}
 	return Carried{}, false
 }
 
 // AwaitsRow reports whether c belongs to the message's row in the inbox. A copy from the broker has the
 // same id, but must not take it.
-func (c Carried) AwaitsRow() bool { return c.attempts > 0 || c.inLine }
+func (c Carried) AwaitsRow() bool { return c.attempts > 0 || c.inBacklog }
 
 // Resume returns the history of a new delivery, which begins with h, after the delivery that has left c.
 func (c Carried) Resume(h History) History {

@@ -121,7 +121,7 @@ func (d *decider) permanent(err error) Action {
 			d.spend()
 		}
 		d.note = LeftToOthers
-		d.stayInLine()
+		d.stayInBacklog()
 		return d.store(othersDelay+d.backoff(othersDelay, othersDelay, 1), err)
 	case d.blamed != nil: // an earlier attempt failed through a breaker that is open now
 		return d.waitForDependency(d.blamed, err)

@@ -40,7 +40,7 @@ func (d *decider) countRelapse(b *breaker.Breaker) (usesAttempt bool) {
 }
 
 // waitForDependency decides about a message that the outage of b's dependency has stopped. A source's message
-// waits in the line of b (see line.go) or in memory. That wait has no bound while the breaker stays open.
+// waits in the backlog of b (see backlog.go) or in memory. That wait has no bound while the breaker stays open.
 // [Relapses] bounds the outages that the message causes itself.
 func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	d.outages++
@@ -75,7 +75,7 @@ func (d *decider) rateLimited(cause error) Action {
 	asked, _ := handler.RetryDelay(cause)
 	delay := max(asked, jitter.Longest(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits))
 	if request.IsRateLimited(cause) { // otherwise the request was held back, and never sent
-		// The count d.limits is lost while a message waits in a line, but its row keeps RefusedFor, the sum of
+		// The count d.limits is lost while a message waits in a backlog, but its row keeps RefusedFor, the sum of
 		// the earlier waits. Waiting at least that long keeps the delay doubling: 1, 1, 2, 4 and so on.
 		delay = max(delay, min(d.s.RefusedFor, d.c.QuickMaxDelay))
 		d.Stalls.limitWait += delay

@@ -85,12 +85,12 @@ func TestDecide_RateLimitIsBounded(t *testing.T) {
 }
 
 // A handler reads from its provider, and then makes a call, whose answer is lost. In the next attempt
-// the read is held, so the ledger cannot mark the error. The call must still pass the line's backlog.
+// the read is held, so the ledger cannot mark the error. The call must still pass the backlog.
 func TestDecide_HeldBeforeABegunCall(t *testing.T) {
 	t.Parallel()
 
 	b := breaker.New("bank", breaker.Config{})
-	s := Situation{MayJoinLine: true, Breakers: map[*breaker.Breaker]Breaker{b: {HasLine: true}}}
+	s := Situation{MayJoinBacklog: true, Breakers: map[*breaker.Breaker]Breaker{b: {HasBacklog: true}}}
 	_, h := decideFully(t, History{}, ofHandler(request.Expiring(errors.New("no answer"), time.Hour)), s)
 
 	_, h = decideFully(t, h, ofHandler(heldFor(b, time.Second)), s)

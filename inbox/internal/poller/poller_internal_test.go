@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox/internal/lines"
+	"github.com/semel-go/semel/inbox/internal/backlogs"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/tables/stored"
 	"github.com/semel-go/semel/internal/testkit"
@@ -20,7 +20,7 @@ func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 func queueOn(db *pgtest.DB) *Queue {
 	rows, pool := stored.New(db.Schema, time.Minute).Of(dedup.ConsumerID("shipping")), primary.Watch(db.Pool)
 	return NewQueue(Config{
-		DB: pool, Rows: rows, Lines: lines.NewTracker(lines.Config{Rows: rows, DB: pool}), Terms: defaultTerms(),
+		DB: pool, Rows: rows, Backlogs: backlogs.NewTracker(backlogs.Config{Rows: rows, DB: pool}), Terms: defaultTerms(),
 		Logger: slog.New(slog.DiscardHandler), MaxInFlightBytes: 1 << 20,
 	})
 }

@@ -92,10 +92,10 @@ func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause e
 		q.Logger.ErrorContext(ctx, "stored message cannot be read: postponed", slog.Int64("seq", row.Seq), slog.Any("error", cause))
 	}
 
-	// A row that was in a line returns to it, so that the later messages of its key go on waiting. With Tried,
+	// A row that was in a backlog returns to it, so that the later messages of its key go on waiting. With Tried,
 	// the row gets no turn until its delay is over. The other fields keep the row's history.
-	if row.Line.Valid {
-		place := &stored.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
+	if row.Backlog.Valid {
+		place := &stored.Place{Backlog: row.Backlog.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
 		q.logLeaseError(ctx, q.Rows.Join(context.WithoutCancel(ctx), q.DB, row, place, delay))
 		return
 	}

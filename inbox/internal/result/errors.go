@@ -33,9 +33,9 @@ var (
 // run outside the transaction. If that undoes a batch, the other messages of the batch get this error too.
 var ErrUnprepared = errors.New("a message must be prepared outside the transaction")
 
-// ErrMetLine is the error of all messages of a batch if one of their keys has a message in a line. Such
+// ErrMetBacklog is the error of all messages of a batch if one of their keys has a message in a backlog. Such
 // a batch is undone before its first handler runs.
-var ErrMetLine = errors.New("a message must wait behind an account's backlog")
+var ErrMetBacklog = errors.New("a message must wait behind an account's backlog")
 
 // EventError says that a dead letter could be written, but not its event.
 type EventError struct{ Err error }

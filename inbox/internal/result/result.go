@@ -22,19 +22,19 @@ type Kind int8
 // The kinds of results. Only Committed, HandlerCommitted and Escaped have changed
 // the database for certain; CommitFailed may have.
 const (
-	Committed  Kind = iota + 1 // The transaction committed with Outcome.
-	Recorded                   // The id has a record already, with Outcome.
-	Alias                      // The record is another message's alias. Err is set if the message may be a copy.
-	Distinct                   // The message is not known to be a copy of the message that has taken its surrogate id.
-	Behind                     // An earlier message of the key is in the inbox.
-	BehindLine                 // An earlier message of the key waits in Line.
-	TooOld                     // The message's record may be purged.
-	Gone                       // The message's row belongs to another process, or an operator decided on it.
-	Full                       // The inbox has no room.
-	Rejected                   // The message's id or size is unusable, or it has crashed too many processes.
-	Repeat                     // The attempt must be repeated, and the next one will avoid the obstacle.
-	Undone                     // The message's batch was rolled back.
-	Unprepared                 // The handler has asked for a step outside the transaction. The policy never sees this kind.
+	Committed     Kind = iota + 1 // The transaction committed with Outcome.
+	Recorded                      // The id has a record already, with Outcome.
+	Alias                         // The record is another message's alias. Err is set if the message may be a copy.
+	Distinct                      // The message is not known to be a copy of the message that has taken its surrogate id.
+	Behind                        // An earlier message of the key is in the inbox.
+	BehindBacklog                 // An earlier message of the key waits in Backlog.
+	TooOld                        // The message's record may be purged.
+	Gone                          // The message's row belongs to another process, or an operator decided on it.
+	Full                          // The inbox has no room.
+	Rejected                      // The message's id or size is unusable, or it has crashed too many processes.
+	Repeat                        // The attempt must be repeated, and the next one will avoid the obstacle.
+	Undone                        // The message's batch was rolled back.
+	Unprepared                    // The handler has asked for a step outside the transaction. The policy never sees this kind.
 
 	HandlerFailed    // The handler or Prepare failed.
 	HandlerCommitted // The handler failed after it committed Claim itself.
@@ -63,8 +63,8 @@ type Result struct {
 	ConnLost  bool // The handler's connection is closed.
 	Readied   bool // A row of the inbox became ready, or will after the plan's delay.
 
-	// Line is set with BehindLine.
-	Line string
+	// Backlog is set with BehindBacklog.
+	Backlog string
 
 	// Claim is set if the handler has committed the claim, or if that could not be ruled out.
 	Claim *Claim
@@ -134,7 +134,7 @@ type Plan struct {
 	// Delay is the time until the next attempt of a stored message.
 	Delay time.Duration
 
-	// Place, if set, stores the message in a line.
+	// Place, if set, stores the message in a backlog.
 	Place *stored.Place
 
 	// Reason is the reason of the dead letter.

@@ -92,7 +92,7 @@ func (c Config) CoversMessages() bool { return c.Action == Remove || c.Drain }
 
 // MaxUnanswered returns how many queued replays of a [Job] may lack a result: two seconds of Rate, or
 // MaxFailures if that is more. Only results can stop a job, so it waits at this bound. Replays that wait
-// behind their key or in a line do not count, and a try has its own size.
+// behind their key or in a backlog do not count, and a try has its own size.
 //
 // It returns 0 for a job without such a bound: one without a Rate, or one that failures never stop.
 func (c Config) MaxUnanswered() int64 {

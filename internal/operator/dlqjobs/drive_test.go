@@ -385,7 +385,7 @@ const seemsToRun = `INSERT INTO activity_processes (id, consumer_id, name, start
 	VALUES (gen_random_uuid(), consumer_id('shipping'), 'host/1', now(), now() + interval '1 h')`
 
 // Only results can stop a job, and queued replays cannot be withdrawn. So the job runs at most two seconds
-// of its rate ahead of the results. Replays that wait behind a key or in a line do not hold it up.
+// of its rate ahead of the results. Replays that wait behind a key or in a backlog do not hold it up.
 func TestDrive_BoundsReplaysWithoutAResult(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -399,7 +399,7 @@ func TestDrive_BoundsReplaysWithoutAResult(t *testing.T) {
 		{name: "TwoSecondsOfTheRate", cfg: dlqjobs.Config{Rate: 10, MaxFailures: 2}, wantStarted: 20},
 		{name: "MaxFailuresIsMore", cfg: dlqjobs.Config{Rate: 10, MaxFailures: 22}, wantStarted: 22},
 		{name: "BehindAKey", cfg: dlqjobs.Config{Rate: 10}, meanwhile: `UPDATE inbox_messages SET ready_at = NULL WHERE dead_letter_id <= 3 AND parked_at IS NULL`, wantStarted: 23},
-		{name: "InALine", cfg: dlqjobs.Config{Rate: 10}, meanwhile: `UPDATE inbox_messages SET waits_for = 'psp' WHERE dead_letter_id <= 4 AND parked_at IS NULL`, wantStarted: 24},
+		{name: "InABacklog", cfg: dlqjobs.Config{Rate: 10}, meanwhile: `UPDATE inbox_messages SET waits_for = 'psp' WHERE dead_letter_id <= 4 AND parked_at IS NULL`, wantStarted: 24},
 		{name: "NoRate", cfg: dlqjobs.Config{Rate: -1}, wantStarted: 30},
 		{name: "NeverStops", cfg: dlqjobs.Config{Rate: 10, MaxFailures: -1}, wantStarted: 30},
 	}

@@ -14,28 +14,28 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// A [Line] is the stored messages that wait for one circuit breaker. An application often has one breaker
-// for each account at a provider, so this file presents each line to operators as an account.
+// An application often has one breaker
+// for each account at a provider, so this file presents each [AccountBacklog] to operators as an account.
 
 const (
 	// listedOutages is the highest number of outages that [history.Store.Pauses] returns.
 	listedOutages = 1000
 
-	// maxNamedLines is the number of lines that a text for operators lists by name. It only counts the rest,
-	// as in `"a", "b", "c" and 2 more`.
-	maxNamedLines = 3
+	// maxNamedBacklogs is the number of backlogs that a text for operators lists by name. It only
+	// counts the rest, as in `"a", "b", "c" and 2 more`.
+	maxNamedBacklogs = 3
 
 	// maxBehind is the number at which [Waiter.Behind] stops counting.
 	maxBehind = 1000
 )
 
-// Account is a line with the reason for its wait.
+// Account is a backlog with the reason for its wait.
 type Account struct {
-	Line
+	AccountBacklog
 	Consumer string
 
 	// State is "down" while the account's breaker is open. Otherwise it is "limited": the messages wait for a
-	// rate limit, for the limit MaxConcurrent, or for a free worker while the line catches up. It is "unknown"
+	// rate limit, for the limit MaxConcurrent, or for a free worker while the backlog catches up. It is "unknown"
 	// instead of "limited" if the consumer is paused or not running, or if not all open outages were read.
 	State string
 
@@ -43,19 +43,19 @@ type Account struct {
 	Outage *history.Pause
 }
 
-// Accounts returns the lines of all consumers: those that are down, and then those with the longest wait.
+// Accounts returns the backlogs of all consumers: those that are down, and then those with the longest wait.
 func (s *State) Accounts() []Account {
 	var down, others []Account
 	for _, c := range s.Consumers {
 		outages := c.openBreakers()
-		for _, l := range c.Lines.List {
-			switch outage := outages[l.Breaker]; {
+		for _, b := range c.AccountBacklogs.List {
+			switch outage := outages[b.Breaker]; {
 			case outage != nil:
-				down = append(down, Account{l, c.Name, "down", outage})
+				down = append(down, Account{b, c.Name, "down", outage})
 			case c.Running && c.Halt() == "" && s.Knows(PartActivity) && !s.OutagesCut:
-				others = append(others, Account{l, c.Name, "limited", nil})
+				others = append(others, Account{b, c.Name, "limited", nil})
 			default:
-				others = append(others, Account{l, c.Name, "unknown", nil})
+				others = append(others, Account{b, c.Name, "unknown", nil})
 			}
 		}
 	}
@@ -77,37 +77,39 @@ func (c *Consumer) openBreakers() map[string]*history.Pause {
 	return open
 }
 
-// splitLines divides the consumer's lines into those whose breaker is open, and the rest.
-func (c *Consumer) splitLines() (down, rest Lines) {
+// splitBacklogs divides the consumer's backlogs into those whose breaker is open, and the rest.
+func (c *Consumer) splitBacklogs() (down, rest AccountBacklogs) {
 	open := c.openBreakers()
-	rest.HasMore = c.Lines.HasMore
-	for _, l := range c.Lines.List {
-		if open[l.Breaker] != nil {
-			down.List = append(down.List, l)
+	rest.HasMore = c.AccountBacklogs.HasMore
+	for _, b := range c.AccountBacklogs.List {
+		if open[b.Breaker] != nil {
+			down.List = append(down.List, b)
 		} else {
-			rest.List = append(rest.List, l)
+			rest.List = append(rest.List, b)
 		}
 	}
 	return down, rest
 }
 
-// Named returns the first lines, which a text for operators lists by name.
-func (ls *Lines) Named() []Line { return ls.List[:min(len(ls.List), maxNamedLines)] }
+// Named returns the first backlogs, which a text for operators lists by name.
+func (bs *AccountBacklogs) Named() []AccountBacklog {
+	return bs.List[:min(len(bs.List), maxNamedBacklogs)]
+}
 
-func (ls *Lines) names() (s Sentence) {
-	for i, l := range ls.Named() {
+func (bs *AccountBacklogs) names() (s Sentence) {
+	for i, b := range bs.Named() {
 		if i > 0 {
 			s = append(s, ", ")
 		}
-		s = append(s, Name(l.Breaker))
+		s = append(s, Name(b.Breaker))
 	}
-	if more := len(ls.List) - len(ls.Named()); more > 0 {
-		s = append(s, " and ", Count{N: int64(more), AtLeast: ls.HasMore}, " more")
+	if more := len(bs.List) - len(bs.Named()); more > 0 {
+		s = append(s, " and ", Count{N: int64(more), AtLeast: bs.HasMore}, " more")
 	}
 	return s
 }
 
-// Growth is the change of a line's size between two calls of [Store.Read]. It is unknown if Over is 0.
+// Growth is the change of a backlog's size between two calls of [Store.Read]. It is unknown if Over is 0.
 type Growth struct {
 	By   int64
 	Over time.Duration
@@ -127,31 +129,31 @@ func (g Growth) String() string {
 	}
 }
 
-// CompareLines sets the growth of each line that both states have counted exactly.
-func (s *State) CompareLines(earlier *State) {
+// CompareAccountBacklogs sets the growth of each backlog that both states have counted exactly.
+func (s *State) CompareAccountBacklogs(earlier *State) {
 	if !earlier.Knows(PartMessages) || !s.At.After(earlier.At) {
 		return
 	}
 	for _, c := range s.Consumers {
-		var before Lines
+		var before AccountBacklogs
 		if i := slices.IndexFunc(earlier.Consumers, func(e *Consumer) bool { return e.Name == c.Name }); i >= 0 {
-			before = earlier.Consumers[i].Lines
+			before = earlier.Consumers[i].AccountBacklogs
 		}
 		sizes := make(map[string]Count, len(before.List))
-		for _, l := range before.List {
-			sizes[l.Breaker] = l.Messages
+		for _, b := range before.List {
+			sizes[b.Breaker] = b.Messages
 		}
-		for i, l := range c.Lines.List {
-			size, listed := sizes[l.Breaker]
-			// If the earlier list was complete and lacks this line, the line was empty at that time.
-			if (listed || !before.HasMore) && !size.AtLeast && !l.Messages.AtLeast {
-				c.Lines.List[i].Growth = Growth{By: l.Messages.N - size.N, Over: s.At.Sub(earlier.At)}
+		for i, b := range c.AccountBacklogs.List {
+			size, listed := sizes[b.Breaker]
+			// If the earlier list was complete and lacks this backlog, the backlog was empty at that time.
+			if (listed || !before.HasMore) && !size.AtLeast && !b.Messages.AtLeast {
+				c.AccountBacklogs.List[i].Growth = Growth{By: b.Messages.N - size.N, Over: s.At.Sub(earlier.At)}
 			}
 		}
 	}
 }
 
-// Waiter is a message of a line that is the first of its key.
+// Waiter is a message of a backlog that is the first of its key.
 type Waiter struct {
 	ID, Type string
 	Key      []byte
@@ -161,7 +163,7 @@ type Waiter struct {
 	Behind Count
 }
 
-// Waiters returns at most limit messages from the front of a line.
+// Waiters returns at most limit messages from the front of a backlog.
 func (s Store) Waiters(ctx context.Context, db DB, consumer, breaker string, limit int) (waiters []Waiter, err error) {
 	var w Waiter
 	var since pgtype.Timestamptz

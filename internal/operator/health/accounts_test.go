@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/internal/operator/history"
 )
 
-func lineOf(name string, n int64) health.Line {
-	return health.Line{Breaker: name, Messages: health.Count{N: n}, Since: ago(9)}
+func backlogOf(name string, n int64) health.AccountBacklog {
+	return health.AccountBacklog{Breaker: name, Messages: health.Count{N: n}, Since: ago(9)}
 }
 
 // Two accounts were down. One was named, and the other seemed to recover by itself.
@@ -19,9 +19,9 @@ func TestJudge_NamesEachAccountThatIsDown(t *testing.T) {
 	t.Parallel()
 
 	for cause, want := range map[string]string{"503": "[outage! held]", "401 Unauthorized": "[rejected! held]"} {
-		c := &health.Consumer{Name: "billing", Running: true, Lines: health.Lines{List: []health.Line{lineOf("slow", 100)}}}
+		c := &health.Consumer{Name: "billing", Running: true, AccountBacklogs: health.AccountBacklogs{List: []health.AccountBacklog{backlogOf("slow", 100)}}}
 		for _, name := range []string{"a", "b", "c", "d", "e"} {
-			c.Lines.List = append(c.Lines.List, lineOf(name, 2))
+			c.AccountBacklogs.List = append(c.AccountBacklogs.List, backlogOf(name, 2))
 			c.Outages = append(c.Outages, history.Pause{Cause: history.PauseDependency, Dependency: name, BeganAt: ago(9), Error: cause})
 		}
 		state := &health.State{Consumers: []*health.Consumer{c}}
@@ -36,26 +36,26 @@ func TestJudge_NamesEachAccountThatIsDown(t *testing.T) {
 	}
 }
 
-func TestState_CompareLines(t *testing.T) {
+func TestState_CompareAccountBacklogs(t *testing.T) {
 	t.Parallel()
 
-	cut := health.Line{Breaker: "a", Messages: health.Count{N: 10, AtLeast: true}}
+	cut := health.AccountBacklog{Breaker: "a", Messages: health.Count{N: 10, AtLeast: true}}
 	for _, tt := range []struct {
-		before health.Lines
-		now    health.Line
+		before health.AccountBacklogs
+		now    health.AccountBacklog
 		want   string
 	}{
-		{health.Lines{List: []health.Line{lineOf("a", 109)}}, lineOf("a", 671), "grew by 562 in 60 s"},
-		{health.Lines{List: []health.Line{lineOf("a", 9)}}, lineOf("a", 2), "shrank by 7 in 60 s"},
-		{health.Lines{List: []health.Line{lineOf("a", 9)}}, lineOf("a", 9), "unchanged for 60 s"},
-		{health.Lines{}, lineOf("a", 9), "grew by 9 in 60 s"},
-		{health.Lines{HasMore: true}, lineOf("a", 9), "unknown"},
-		{health.Lines{List: []health.Line{cut}}, lineOf("a", 20), "unknown"},
-		{health.Lines{List: []health.Line{lineOf("a", 20)}}, cut, "unknown"},
+		{health.AccountBacklogs{List: []health.AccountBacklog{backlogOf("a", 109)}}, backlogOf("a", 671), "grew by 562 in 60 s"},
+		{health.AccountBacklogs{List: []health.AccountBacklog{backlogOf("a", 9)}}, backlogOf("a", 2), "shrank by 7 in 60 s"},
+		{health.AccountBacklogs{List: []health.AccountBacklog{backlogOf("a", 9)}}, backlogOf("a", 9), "unchanged for 60 s"},
+		{health.AccountBacklogs{}, backlogOf("a", 9), "grew by 9 in 60 s"},
+		{health.AccountBacklogs{HasMore: true}, backlogOf("a", 9), "unknown"},
+		{health.AccountBacklogs{List: []health.AccountBacklog{cut}}, backlogOf("a", 20), "unknown"},
+		{health.AccountBacklogs{List: []health.AccountBacklog{backlogOf("a", 20)}}, cut, "unknown"},
 	} {
-		state := &health.State{At: ago(0), Consumers: []*health.Consumer{{Lines: health.Lines{List: []health.Line{tt.now}}}}}
+		state := &health.State{At: ago(0), Consumers: []*health.Consumer{{AccountBacklogs: health.AccountBacklogs{List: []health.AccountBacklog{tt.now}}}}}
 
-		state.CompareLines(&health.State{At: ago(1), Consumers: []*health.Consumer{{Lines: tt.before}}})
+		state.CompareAccountBacklogs(&health.State{At: ago(1), Consumers: []*health.Consumer{{AccountBacklogs: tt.before}}})
 
 		require.Equal(t, tt.want, state.Accounts()[0].Growth.String())
 	}

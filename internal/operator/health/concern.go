@@ -125,14 +125,14 @@ type Concern struct {
 	// Loss is set for [LostCommits], [Resend], [GoingBack] and [Deleted], if the losses could be read.
 	Loss *lostcommits.Summary
 
-	// Lines is set if the concern is about stored messages that wait for breakers. It has one [Line] of
-	// messages for each breaker. For [Held], Since is the start of the longest current wait, so the
-	// concern itself may be older.
-	Lines Lines
+	// AccountBacklogs is set if the concern is about stored messages that wait for breakers. It has one
+	// [AccountBacklog] of messages for each breaker. For [Held], Since is the start of the longest current
+	// wait, so the concern itself may be older.
+	AccountBacklogs AccountBacklogs
 
-	// InDoubt is the line of Lines for which either the provider or its [Sole] message may be at fault,
-	// or nil. Error is then the latest error of that line's breaker.
-	InDoubt *Line
+	// InDoubt is the one of AccountBacklogs for which either the provider or its [Sole] message may be at
+	// fault, or nil. Error is then the latest error of that backlog's breaker.
+	InDoubt *AccountBacklog
 
 	// Unread is set for the kind [Unreadable].
 	Unread *Unread

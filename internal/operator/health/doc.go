@@ -39,9 +39,9 @@
 //   - blocked_keys: when messages wait behind a dead letter, or behind one that has failed for 5 minutes.
 //     If 10,000 wait, that time does not matter.
 //   - no_worker: when a stored message has been ready for 5 minutes, or for 2 without a known worker.
-//   - lagging: when 1,000 messages have waited in the broker for 15 minutes, and the backlog does not shrink.
-//   - held: when a stored message has waited for a breaker for an hour (see [Line]). An open breaker is also an outage.
-//     If its line has advanced under MaxRate within that hour, the message may wait for a day.
+//   - lagging: when 1,000 messages have waited in the broker for 15 minutes, and their number does not shrink.
+//   - held: when a stored message has waited for a breaker for an hour (see [AccountBacklog]). An open breaker is also an outage.
+//     If its backlog has advanced under MaxRate within that hour, the message may wait for a day.
 //   - paused: an hour after an operator's pause.
 //   - old_snapshot: when a snapshot is 2 hours old. For another role's snapshot, the consumers' activity shows the age.
 //   - wraparound: when a database of the server is a billion transactions old.

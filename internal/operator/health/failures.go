@@ -73,10 +73,10 @@ func (c *Consumer) hasRecovered() bool {
 }
 
 // hadOutageWithin reports whether an outage is open or has ended within d, which would explain postponed
-// messages (see [Failures]). An outage whose messages wait in a [Line] does not count, because it postpones
-// no message.
+// messages (see [Failures]). An outage whose messages wait in an [AccountBacklog] does not count, because it
+// postpones no message.
 func (j *judge) hadOutageWithin(c *Consumer, d time.Duration) bool {
-	return slices.ContainsFunc(c.Outages, func(p history.Pause) bool { return !j.hasLasted(p.EndedAt, d) && c.Lines.Of(&p) == nil })
+	return slices.ContainsFunc(c.Outages, func(p history.Pause) bool { return !j.hasLasted(p.EndedAt, d) && c.AccountBacklogs.Of(&p) == nil })
 }
 
 // handledSince counts the messages that were handled since the start of the minute that contains t.

@@ -59,8 +59,8 @@ func nameHalt(c *Consumer, concerns []Concern) {
 		switch {
 		case found.Kind == Failing && (found.Severity == Recovering || found.Count.N > 0): // otherwise none is stored
 			found.Title = Sentence{"failed messages of ", c.quoted(), " are waiting"}
-		case found.Kind == Held, found.Kind == Outage && len(found.Lines.List) > 0:
-			found.Title = Sentence{"messages of ", c.quoted(), " are waiting for ", found.Lines.names()}
+		case found.Kind == Held, found.Kind == Outage && len(found.AccountBacklogs.List) > 0:
+			found.Title = Sentence{"messages of ", c.quoted(), " are waiting for ", found.AccountBacklogs.names()}
 		case found.Kind != Outage && found.Kind != Rejected:
 			continue
 		}

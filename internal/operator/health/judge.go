@@ -107,7 +107,7 @@ func (j *judge) progress(c *Consumer) {
 	if c.Blocked.Behind > 0 {
 		j.add(NeedsPerson, j.BlockedKeys(c))
 	}
-	j.lines(c)
+	j.accountBacklogs(c)
 	j.sharedBreaker(c)
 	j.failures(c)
 	j.workers(c)

@@ -11,7 +11,7 @@ import (
 )
 
 // An outage here is a [history.Pause]: a time in which a process waited, for example for the database or for a
-// dependency. It is open until it ends. A [Line] is the stored messages that wait for one circuit breaker.
+// dependency. It is open until it ends.
 
 // rejection matches the HTTP status of rejected credentials in an error, or the text of breaker.ErrRefused. The
 // database has only the text of an error, so no type or code can be checked.
@@ -50,7 +50,7 @@ func stopsIntake(p *history.Pause) bool {
 // returns the oldest. It ignores the operator's pause.
 func (c *Consumer) Outage() *history.Pause {
 	p := gravest(c.Outages)
-	if c.Lines.Of(p) == nil {
+	if c.AccountBacklogs.Of(p) == nil {
 		return p
 	}
 	// One account may be unavailable for days, which must not hide an outage of the whole consumer.
@@ -61,11 +61,12 @@ func (c *Consumer) Outage() *history.Pause {
 // Outage returns the open outage of a relay that cannot publish to its broker, or nil.
 func (o *Outbox) Outage() *history.Pause { return gravest(o.Outages) }
 
-// WaitsAsAWhole reports whether the consumer has an outage that may hold up more than one [Line]. It is false
-// if the messages of that outage wait in their own line, because the other messages then continue.
+// WaitsAsAWhole reports whether the consumer has an outage that may hold up more than one [AccountBacklog].
+// It is false if the messages of that outage wait in their own backlog, because the other messages then
+// continue.
 func (c *Consumer) WaitsAsAWhole() bool {
 	p := c.Outage()
-	return p != nil && c.Lines.Of(p) == nil
+	return p != nil && c.AccountBacklogs.Of(p) == nil
 }
 
 // gravest returns the open outage with the highest [gravity], the oldest among equals, or nil.

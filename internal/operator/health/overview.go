@@ -99,7 +99,7 @@ func (c *Summary) condition() (text, value string, selfPaused bool) {
 		return "database commits lost", "has lost commits", false
 	case c.Operator.Paused():
 		return "paused by an operator", "paused by an operator", false
-	case c.Rejected() && c.WaitsAsAWhole(): // "as a whole": the outage may hold up more than one line
+	case c.Rejected() && c.WaitsAsAWhole(): // "as a whole": the outage may hold up more than one backlog
 		return "paused: credentials rejected", "paused: credentials rejected", true
 	case c.has(Stalled), c.has(TooOld):
 		return "paused", "paused", true
@@ -119,7 +119,7 @@ func (c *Summary) condition() (text, value string, selfPaused bool) {
 		return "all messages failing", "runs, some messages fail", false
 	case c.isActive() && c.has(Failing):
 		return "running, some messages failing", "runs, some messages fail", false
-	case c.isActive() && len(c.Lines.List) > 0:
+	case c.isActive() && len(c.AccountBacklogs.List) > 0:
 		return "running, some messages waiting", "runs, some messages wait", false
 	case c.isActive():
 		return "running", "runs", false

@@ -69,7 +69,7 @@ func (o *Overview) problemsOf(c Concern) []Problem {
 		p.Section = SectionUnknown
 	case c.Halted, c.Kind == Paused, c.Kind == GoingBack && p.of.Halt() != "":
 		p.Section = SectionHalted
-	case len(c.Lines.List) > 0:
+	case len(c.AccountBacklogs.List) > 0:
 		p.Section = SectionHeld
 	default:
 		p.Section = SectionRecovering
@@ -136,7 +136,7 @@ func mergeRejections(all []Problem) []Problem {
 	for outage := len(all) - 1; outage >= 0; outage-- {
 		p := all[outage]
 		// An outage with several accounts stays, because no other problem names them all.
-		if p.Kind != Rejected || len(p.Lines.List) > 1 {
+		if p.Kind != Rejected || len(p.AccountBacklogs.List) > 1 {
 			continue
 		}
 		letters := slices.IndexFunc(all, func(o Problem) bool { return o.of == p.of && o.Cause != nil && p.of.IsStillRejected(o.Cause) })

@@ -144,14 +144,14 @@ func (r *reading) countMessages(ctx context.Context) error {
 	return nil
 }
 
-// explainMessages finds why stored messages wait: for a breaker (see [Line]), for a retry, or behind an
+// explainMessages finds why stored messages wait: for a breaker (see [AccountBacklog]), for a retry, or behind an
 // earlier message of their key.
 func (r *reading) explainMessages(ctx context.Context) (err error) {
 	for _, c := range r.consumers {
 		if c.Stored.Total() == 0 {
 			continue
 		}
-		if err := r.readLines(ctx, c); err != nil {
+		if err := r.readAccountBacklogs(ctx, c); err != nil {
 			return fmt.Errorf("find the messages of %.64q that wait for a breaker: %w", c.Name, err)
 		}
 		if err := r.readFailures(ctx, c); err != nil {

@@ -150,9 +150,9 @@ type Consumer struct {
 
 	// These say why its stored messages wait: for a retry, behind a failing or dead message of their key, or
 	// for a circuit breaker.
-	Failures Failures
-	Blocked  blockedkeys.Keys
-	Lines    Lines
+	Failures        Failures
+	Blocked         blockedkeys.Keys
+	AccountBacklogs AccountBacklogs
 
 	// Dead counts the open dead letters, and DeadOfCalls those of them that wait for a call's outcome.
 	Dead, DeadOfCalls int64

@@ -54,11 +54,12 @@ const (
 	outageAfter = 5 * time.Minute
 	outageGap   = time.Minute
 
-	// heldAfter is how long a message may wait in a line. A burst at a rate limit takes time, and
+	// heldAfter is how long a message may wait in a backlog. A burst at a rate limit takes time, and
 	// needs no person. An open breaker is also an outage, and so is reported sooner.
 	heldAfter = time.Hour
 
-	// pacedAfter is how long a message may wait in a line that advances at its MaxRate. A nightly run can take hours.
+	// pacedAfter is how long a message may wait in a backlog that advances at its MaxRate. A nightly run can
+	// take hours.
 	pacedAfter = 24 * time.Hour
 
 	// forgottenAfter is how long an operator's pause may last.

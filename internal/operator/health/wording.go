@@ -15,35 +15,34 @@ import (
 )
 
 // This file describes each concern. judge.go decides which ones exist, and advice.go says what to do.
-// Several concerns name a [Line]: the stored messages that wait for one circuit breaker.
 
-func lost(c *Consumer, l *lostcommits.Summary) Concern {
-	found := Concern{Consumer: c.Name, Since: l.Since, Count: Count{N: l.Left}, Unit: "to read again", unitText: "to reprocess", Loss: l}
-	switch l.State {
+func lost(c *Consumer, b *lostcommits.Summary) Concern {
+	found := Concern{Consumer: c.Name, Since: b.Since, Count: Count{N: b.Left}, Unit: "to read again", unitText: "to reprocess", Loss: b}
+	switch b.State {
 	case lostcommits.Paused:
 		found.Kind = LostCommits
-		found.Title = Sentence{c.quoted(), " is paused: the database lost the committed writes of up to ", display.Count(l.Left, "Kafka record")}
+		found.Title = Sentence{c.quoted(), " is paused: the database lost the committed writes of up to ", display.Count(b.Left, "Kafka record")}
 	case lostcommits.TopicInDoubt:
 		found.Kind, found.Unit, found.unitText = LostCommits, "in doubt", ""
 		found.Title = Sentence{c.quoted(), " is paused: a topic's ID changed"}
-		found.Detail = Sentence{"these records may not have been consumed: ", Value(l.Place())}
+		found.Detail = Sentence{"these records may not have been consumed: ", Value(b.Place())}
 		found.situation = topicInDoubt
 	case lostcommits.GoingBack:
 		found.Kind = GoingBack
-		found.Title = Sentence{c.quoted(), " is reprocessing up to ", display.Count(l.Left, "Kafka record"), " whose writes are missing from the database"}
+		found.Title = Sentence{c.quoted(), " is reprocessing up to ", display.Count(b.Left, "Kafka record"), " whose writes are missing from the database"}
 		if c.Operator.Paused() {
-			found.Title = Sentence{c.quoted(), " is paused by an operator; once resumed, it will reprocess up to ", display.Count(l.Left, "Kafka record")}
+			found.Title = Sentence{c.quoted(), " is paused by an operator; once resumed, it will reprocess up to ", display.Count(b.Left, "Kafka record")}
 			found.situation = pausedByOperator
 		} else if c.IsDown() {
-			found.Title = Sentence{c.quoted(), " is not running; once started, it will reprocess up to ", display.Count(l.Left, "Kafka record")}
+			found.Title = Sentence{c.quoted(), " is not running; once started, it will reprocess up to ", display.Count(b.Left, "Kafka record")}
 			found.situation = noProcess
 		}
 	case lostcommits.Deleted:
 		found.Kind, found.Unit, found.unitText = Deleted, "lost at most", ""
-		found.Title = Sentence{"Kafka has deleted up to ", display.Count(l.Left, "record"), " before ", c.quoted(), " read them: ", Value(l.Place())}
+		found.Title = Sentence{"Kafka has deleted up to ", display.Count(b.Left, "record"), " before ", c.quoted(), " read them: ", Value(b.Place())}
 	case lostcommits.Resend:
 		found.Kind, found.Count, found.Unit, found.unitText = Resend, Count{N: 1}, "span to resend", "time range to resend"
-		found.Title = Sentence{c.quoted(), " lost the messages from ", l.Since, " to ", l.Until, ", and their source cannot be rewound"}
+		found.Title = Sentence{c.quoted(), " lost the messages from ", b.Since, " to ", b.Until, ", and their source cannot be rewound"}
 	}
 	return found
 }
@@ -96,19 +95,19 @@ func (s *State) tooOld(c *Consumer, p *history.Pause) Concern {
 func (s *State) rejected(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(Rejected, c, p.BeganAt)
 	found.Title, found.Error = Sentence{Value(dependency(p)), " is rejecting the credentials of ", c.quoted()}, p.Error
-	// If messages wait in the line of this dependency, the concern counts only the messages in the lines whose
-	// breaker is open. Those lines are the first result of splitLines.
-	if c.Lines.Of(p) != nil {
-		found.Lines, _ = c.splitLines()
-		found.Count = found.Lines.Messages()
-		if len(found.Lines.List) > 1 {
-			found.Detail = Sentence{"its messages are waiting for ", found.Lines.names()}
+	// If messages wait in the backlog of this dependency, the concern counts only the messages in the
+	// backlogs whose breaker is open. Those backlogs are the first result of splitBacklogs.
+	if c.AccountBacklogs.Of(p) != nil {
+		found.AccountBacklogs, _ = c.splitBacklogs()
+		found.Count = found.AccountBacklogs.Messages()
+		if len(found.AccountBacklogs.List) > 1 {
+			found.Detail = Sentence{"its messages are waiting for ", found.AccountBacklogs.names()}
 		}
 	}
 	return found
 }
 
-// waiting describes the outage p. If its messages wait in a line, the concern names the lines whose breaker
+// waiting describes the outage p. If its messages wait in a backlog, the concern names the backlogs whose breaker
 // is open, and counts only their messages.
 func (s *State) waiting(c *Consumer, p *history.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
@@ -116,18 +115,18 @@ func (s *State) waiting(c *Consumer, p *history.Pause, since time.Time) Concern 
 	if p.Cause == history.PauseBroker {
 		found.situation = brokerDown
 	}
-	if c.Lines.Of(p) == nil {
+	if c.AccountBacklogs.Of(p) == nil {
 		return found
 	}
-	found.Lines, _ = c.splitLines()
-	found.Count = found.Lines.Messages()
-	found.Title = Sentence{c.quoted(), " has messages waiting for ", found.Lines.names(), ", which is unavailable"}
+	found.AccountBacklogs, _ = c.splitBacklogs()
+	found.Count = found.AccountBacklogs.Messages()
+	found.Title = Sentence{c.quoted(), " has messages waiting for ", found.AccountBacklogs.names(), ", which is unavailable"}
 	found.situation = accountDown
-	if len(found.Lines.List) > 1 {
-		found.Title = Sentence{c.quoted(), " has messages waiting for ", found.Lines.names(), ", which are unavailable"}
+	if len(found.AccountBacklogs.List) > 1 {
+		found.Title = Sentence{c.quoted(), " has messages waiting for ", found.AccountBacklogs.names(), ", which are unavailable"}
 		found.situation = accountsDown
 	}
-	return c.nameSole(found, found.Lines.List)
+	return c.nameSole(found, found.AccountBacklogs.List)
 }
 
 func dependency(p *history.Pause) string { return cmp.Or(p.Dependency, "the database") }

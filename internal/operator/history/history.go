@@ -66,9 +66,9 @@ type Message struct {
 	ReadyAt time.Time // when a delayed message or a scheduled timer is due
 	Behind  string    // for the state behind, the id of the first message of its key
 
-	// WaitsFor names the circuit breaker that the message waits for. Such messages form a queue, the
-	// breaker's line. The message runs when its turn comes, usually long before ReadyAt. At ReadyAt it is
-	// tried even without a turn. WaitsSince is the start of the wait, and zero for a message in no line.
+	// WaitsFor names the circuit breaker that the message waits for. Such messages form the breaker's
+	// backlog. The message runs when its turn comes, usually long before ReadyAt. At ReadyAt it is tried even
+	// without a turn. WaitsSince is the start of the wait, and zero for a message in no backlog.
 	WaitsFor   string
 	WaitsSince time.Time
 

@@ -10,8 +10,8 @@ import (
 type Message struct {
 	context.Context //nolint:containedctx // this type is a context
 
-	// Lines must not be nil.
-	Lines Lines
+	// Backlogs must not be nil.
+	Backlogs Backlogs
 
 	// ShortLease is set for a stored message that has only a short lease.
 	ShortLease Lease
@@ -52,7 +52,7 @@ func (m *Message) Value(key any) any {
 }
 
 // WouldRepeat reports whether the message of ctx would repeat a request that it should send only once, if it
-// waited in the line of b.
+// waited in the backlog of b.
 func WouldRepeat(ctx context.Context, b Breaker) bool {
 	m := MessageOf(ctx)
 	if m == nil {

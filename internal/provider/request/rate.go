@@ -9,7 +9,7 @@ import (
 )
 
 // Under a [Rate], each request needs a turn, which it books in the database. A message that finds no turn joins
-// its line. To run it again only to find no turn would cost a dozen statements. So the line first asks for
+// its backlog. To run it again only to find no turn would cost a dozen statements. So the backlog first asks for
 // invitations, which are promises of the next turns, and takes one message for each.
 //
 // An invitation only saves work. The invited request still books its turn, so the limit holds without it.
@@ -49,7 +49,7 @@ type Claim struct {
 	// Within is the longest wait for the turn.
 	Within time.Duration
 
-	// Yields counts the turns that were promised to lines as taken.
+	// Yields counts the turns that were promised to backlogs as taken.
 	Yields bool
 }
 

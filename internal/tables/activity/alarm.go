@@ -28,7 +28,7 @@ const (
 	Standstill    = "standstill"     // all deliveries of a serial consumer wait behind one message
 
 	// Paced is no fault. It shows that a long backlog advances under its MaxRate, and so needs no person yet. Its
-	// subject is the name of the line.
+	// subject is the name of the backlog.
 	Paced = "paced"
 )
 

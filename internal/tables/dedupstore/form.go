@@ -16,9 +16,9 @@ type Form struct {
 	// LocksKey is set if the claim first takes the advisory lock $9, the handler lock of the message's key.
 	LocksKey bool
 
-	// ChecksLine adds a last column, which names the line in which an earlier message of the same key waits.
+	// ChecksBacklog adds a last column, which names the backlog in which an earlier message of the same key waits.
 	// $10 is the hash of that key, and $11 the message's seq. It requires LocksKey.
-	ChecksLine bool
+	ChecksBacklog bool
 
 	// YieldsKey keeps the claim from waiting for the handler lock if the key has an earlier row in the inbox. It adds
 	// a last column, which is true if the transaction lacks that lock, and so must not run the handler. $10 and $11
@@ -33,7 +33,7 @@ type Form struct {
 // Package text/template would keep the linker from dropping the unused methods of users' programs.
 func (f Form) expand(template string) string {
 	fields := map[string]bool{
-		"HasRow": f.HasRow, "RemovesRow": f.RemovesRow, "LocksKey": f.LocksKey, "ChecksLine": f.ChecksLine, "YieldsKey": f.YieldsKey,
+		"HasRow": f.HasRow, "RemovesRow": f.RemovesRow, "LocksKey": f.LocksKey, "ChecksLine": f.ChecksBacklog, "YieldsKey": f.YieldsKey,
 	}
 	var sql strings.Builder
 	keeps := true
@@ -49,7 +49,7 @@ func (f Form) expand(template string) string {
 			sql.WriteString(line)
 		}
 	}
-	if f.ChecksLine { // these statements end with the column's parenthesis
+	if f.ChecksBacklog { // these statements end with the column's parenthesis
 		return strings.TrimSpace(sql.String())
 	}
 	return sql.String()
@@ -63,7 +63,7 @@ func expandAll(template string) map[Form]string {
 		claims[f] = f.expand(template)
 		f.LocksKey = true
 		claims[f] = f.expand(template)
-		f.ChecksLine = true
+		f.ChecksBacklog = true
 		claims[f] = f.expand(template)
 	}
 	return claims

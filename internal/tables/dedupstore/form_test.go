@@ -32,15 +32,15 @@ func TestForm_FileShowsEveryClaim(t *testing.T) {
 	}{
 		{"a new message", dedupstore.Form{}},
 		{"a new message with a key", dedupstore.Form{LocksKey: true}},
-		{"a new message with a key, which follows a line", dedupstore.Form{LocksKey: true, ChecksLine: true}},
+		{"a new message with a key, which follows a backlog", dedupstore.Form{LocksKey: true, ChecksBacklog: true}},
 		{"a stored message whose row stays", dedupstore.Form{HasRow: true}},
 		{"a stored message whose row stays, with a key", dedupstore.Form{HasRow: true, LocksKey: true}},
-		{"a stored message whose row stays, with a key, which follows a line", dedupstore.Form{HasRow: true, LocksKey: true, ChecksLine: true}},
+		{"a stored message whose row stays, with a key, which follows a backlog", dedupstore.Form{HasRow: true, LocksKey: true, ChecksBacklog: true}},
 		{"a stored message whose row is removed", dedupstore.Form{HasRow: true, RemovesRow: true}},
 		{"a stored message whose row is removed, with a key", dedupstore.Form{HasRow: true, RemovesRow: true, LocksKey: true}},
 		{
-			"a stored message whose row is removed, with a key, which follows a line",
-			dedupstore.Form{HasRow: true, RemovesRow: true, LocksKey: true, ChecksLine: true},
+			"a stored message whose row is removed, with a key, which follows a backlog",
+			dedupstore.Form{HasRow: true, RemovesRow: true, LocksKey: true, ChecksBacklog: true},
 		},
 		{"a stored message that keeps its place in its key", dedupstore.Form{HasRow: true, LocksKey: true, YieldsKey: true}},
 	}
@@ -59,17 +59,17 @@ func TestForm_FileShowsEveryClaim(t *testing.T) {
 	require.Equal(t, string(want), got.String(), "if the change is intended, run this test with -update")
 }
 
-// The read before Config.Prepare sends line_behind.sql alone, and must find the same line as the claim.
+// The read before Config.Prepare sends backlog_behind.sql alone, and must find the same backlog as the claim.
 // The schema's name contains a placeholder, which must not be renumbered.
-func TestForm_ChecksLineAsTheInboxDoes(t *testing.T) {
+func TestForm_ChecksBacklogAsTheInboxDoes(t *testing.T) {
 	t.Parallel()
 
 	const schemaName = "tenant$2"
-	alone, err := os.ReadFile("../stored/queries/line_behind.sql")
+	alone, err := os.ReadFile("../stored/queries/backlog_behind.sql")
 	require.NoError(t, err)
 	column := schema.Qualify(strings.NewReplacer("$2", "$10", "$3", "$11").Replace(string(alone)), schemaName)
 
-	claim := claimOf(schemaName, dedupstore.Form{LocksKey: true, ChecksLine: true})
+	claim := claimOf(schemaName, dedupstore.Form{LocksKey: true, ChecksBacklog: true})
 
 	require.Equal(t, claimOf(schemaName, dedupstore.Form{LocksKey: true})+", (\n"+column+")", claim)
 }

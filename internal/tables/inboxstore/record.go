@@ -69,9 +69,9 @@ type Record struct {
 	// end of the lease. It is zero for [StateBehind] and [StateParked].
 	ReadyAt time.Time
 
-	// WaitsFor names the breaker in whose line it waits, also behind an earlier message of its key.
+	// WaitsFor names the breaker in whose backlog it waits, also behind an earlier message of its key.
 	// It then runs in its turn, usually long before ReadyAt. WaitsSince is the start of that
-	// wait, and zero for a message in no line.
+	// wait, and zero for a message in no backlog.
 	WaitsFor   string
 	WaitsSince time.Time
 

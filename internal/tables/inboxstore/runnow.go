@@ -39,7 +39,7 @@ type RunNowResult struct {
 // It returns a result for each id in order; after an error, the results so far. An id may also be a
 // inbox.Timer.Name.
 //
-// RunNow overrides no breaker. If its breaker still holds a message, the message returns to its line.
+// RunNow overrides no breaker. If its breaker still holds a message, the message returns to its backlog.
 func (s Store) RunNow(ctx context.Context, q Querier, consumer string, ids ...string) ([]RunNowResult, error) {
 	results := make([]RunNowResult, 0, len(ids))
 	for _, id := range ids { // one row per statement avoids deadlocks

@@ -7,12 +7,12 @@ import (
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// Place describes a message in a line: the stored messages that wait for one breaker.
+// Place describes a message in the backlog of a breaker.
 type Place struct {
-	Line string
+	Backlog string
 
 	// Breaker has held the message, and lets no request through for RetryIn. It is nil if the
-	// message is in the line only to keep the order of its key.
+	// message is in the backlog only to keep the order of its key.
 	Breaker *breaker.Breaker
 	RetryIn time.Duration
 
@@ -24,13 +24,13 @@ type Place struct {
 
 	// Tried reports that the breaker did not hold the attempt back. NeedsRepeat reports that a call must
 	// be repeated before its idempotency key expires. With either, the message goes ahead of the others
-	// that wait in the line, once its delay is over.
+	// that wait in the backlog, once its delay is over.
 	Tried, NeedsRepeat bool
 
 	// RefusedFor is the sum of the waits that a rate limit has asked of the message.
 	RefusedFor time.Duration
 
-	// Suspect reports that the message may have crashed a process. The message stays a suspect in the line,
+	// Suspect reports that the message may have crashed a process. The message stays a suspect in the backlog,
 	// because a breaker may have ended its latest run before the handler reached the code that crashes.
 	Suspect bool
 }

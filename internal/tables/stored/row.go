@@ -40,22 +40,22 @@ type Row struct {
 	// Abandoned reports that the last lease expired, so its process may have crashed.
 	Abandoned bool
 
-	// Line names the line in which the row waits for a breaker. InTurn reports that a [Turn] of that line
+	// Backlog names the backlog in which the row waits for a breaker. InTurn reports that a [Turn] of that backlog
 	// has taken the row, and not an ordinary poll.
-	Line   pgtype.Text
-	InTurn bool
+	Backlog pgtype.Text
+	InTurn  bool
 
-	// InLineFor is the time since the row first joined a line.
-	InLineFor time.Duration
+	// InBacklogFor is the time since the row first joined a backlog.
+	InBacklogFor time.Duration
 
 	// IsTrial reports that the row tests a dependency: its breaker is not closed, or another process
-	// created its line.
+	// created its backlog.
 	IsTrial bool
 
-	// RefusedFor is the total time for which a rate limit has delayed the message in its line.
+	// RefusedFor is the total time for which a rate limit has delayed the message in its backlog.
 	RefusedFor time.Duration
 
-	// Suspect reports that the message may have crashed a process before it joined its line.
+	// Suspect reports that the message may have crashed a process before it joined its backlog.
 	Suspect bool
 
 	// NeedsRepeat reports that the message has an unfinished call, which must be repeated before its
@@ -90,7 +90,7 @@ func (r *Row) WasRouted() bool { return r.wasRouted }
 // lease writes that mark.
 func (r *Row) MarkRouted() { r.reachedRoute.Store(true) }
 
-// scan reads one row of messages_leased.sql or line_take.sql.
+// scan reads one row of messages_leased.sql or backlog_take.sql.
 func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 	var (
 		r       = &Row{Owner: owner}
@@ -103,13 +103,13 @@ func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 	own := []any{
 		&r.Seq, &id, &r.Key, &r.Fingerprint, &letter, pgscan.Bytes(&r.storedAt), &r.Attempts,
 		pgscan.Interval(&since.failed), pgscan.Interval(&since.stored), &r.Abandoned, &tallies,
-		&r.Line, pgscan.Interval(&refused), &r.Suspect, &r.NeedsRepeat, &r.wasRouted, pgscan.Interval(&since.joined),
+		&r.Backlog, pgscan.Interval(&refused), &r.Suspect, &r.NeedsRepeat, &r.wasRouted, pgscan.Interval(&since.joined),
 	}
 	err := row.Scan(append(own, r.Content.Targets()...)...)
 	r.ID, r.LetterID, r.Failing, r.Age = id.Bytes, letter.Int64, max(duration(since.failed), 0), duration(since.stored)
 	r.Size = r.Content.PayloadSize()
 	r.Attempts = min(max(r.Attempts, 0), 1<<30) // an operator may have written any number
-	r.Tallies, r.RefusedFor, r.InLineFor = tallies.String, duration(refused), max(duration(since.joined), 0)
+	r.Tallies, r.RefusedFor, r.InBacklogFor = tallies.String, duration(refused), max(duration(since.joined), 0)
 	return r, err
 }
 

@@ -43,8 +43,8 @@ func (t *Table) ReadyStuck(ctx context.Context, db DB, s *KeyScan) (readied int6
 	return readied, nil
 }
 
-// ReadyAllBehind makes all rows ready that wait behind another, except those in a line. It serves a consumer that
-// has changed to the ordering BestEffort, in which a stored message does not block its key.
+// ReadyAllBehind makes all rows ready that wait behind another, except those in a backlog. It serves a
+// consumer that has changed to the ordering BestEffort, in which a stored message does not block its key.
 func (t *Table) ReadyAllBehind(ctx context.Context, db DB) (int64, error) {
 	return t.readyInBatches(ctx, db, t.sql("resume_behind"))
 }

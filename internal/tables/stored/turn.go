@@ -11,24 +11,24 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// Turn is one query that leases messages of a line, the queue of stored messages that wait for one
-// breaker. Package lines plans it, and [Table.TakeTurns] runs it and sets Result.
+// Turn is one query that leases messages of a backlog. Package backlogs plans it, and [Table.TakeTurns] runs
+// it and sets Result.
 type Turn struct {
-	Line string
+	Backlog string
 
 	// Limit is the maximum number of messages to take. Prefer chooses among them.
 	Limit  int
 	Prefer Preference
 
-	// IsTrial reports that the turn tests the dependency with one message. That is so if the line's breaker is
-	// not closed, or if the line is new to this process.
+	// IsTrial reports that the turn tests the dependency with one message. That is so if the backlog's breaker is
+	// not closed, or if the backlog is new to this process.
 	IsTrial bool
 
-	// Result is the state of the line after the turn.
-	Result LineState
+	// Result is the state of the backlog after the turn.
+	Result BacklogState
 }
 
-// Preference says which messages of a line a turn takes first.
+// Preference says which messages of a backlog a turn takes first.
 type Preference int8
 
 // A message counts as tried if the breaker let its last attempt through, or if one of its calls must be
@@ -40,9 +40,9 @@ const (
 	PreferNewestUntried                   // Messages that cause failures often arrive together, so the oldest may fail too.
 )
 
-// LineState is the state of a line after a turn.
-type LineState struct {
-	// Exists reports that the line still has messages.
+// BacklogState is the state of a backlog after a turn.
+type BacklogState struct {
+	// Exists reports that the backlog still has messages.
 	Exists bool
 
 	// HasOneRunnable reports that only one message can run. Any others wait behind an earlier message of
@@ -69,17 +69,17 @@ func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms T
 	began := time.Now()
 	b := &pgx.Batch{}
 	b.Queue("begin isolation level read committed")
-	b.Queue(t.sql("line_begin"))
+	b.Queue(t.sql("backlog_begin"))
 	for _, key := range keys {
-		b.Queue(t.sql("line_next"), t.consumer, key)
+		b.Queue(t.sql("backlog_next"), t.consumer, key)
 	}
 	for i := range turns {
 		turn := &turns[i]
 
 		// The last two arguments choose the order: whether messages that were not tried yet go first, and whether
 		// the newest of those are taken instead of the oldest.
-		args := []any{t.consumer, turn.Line, owner, Interval(terms.First), Interval(terms.Full), turn.Limit, int64(maxBytes / len(turns)), turn.Prefer != PreferTried, turn.Prefer == PreferNewestUntried}
-		b.Queue(t.sql("line_take"), args...).Query(func(rows pgx.Rows) error {
+		args := []any{t.consumer, turn.Backlog, owner, Interval(terms.First), Interval(terms.Full), turn.Limit, int64(maxBytes / len(turns)), turn.Prefer != PreferTried, turn.Prefer == PreferNewestUntried}
+		b.Queue(t.sql("backlog_take"), args...).Query(func(rows pgx.Rows) error {
 			own, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
 			for _, row := range own {
 				row.IsTrial = turn.IsTrial
@@ -87,7 +87,7 @@ func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms T
 			taken, turn.Result.Taken = append(taken, own...), len(own)
 			return err
 		})
-		t.queueLineState(b, turn)
+		t.queueBacklogState(b, turn)
 	}
 	var server durable.Server
 	t.QueueServer(b, &server)
@@ -101,9 +101,9 @@ func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms T
 	return taken, nil
 }
 
-// queueLineState queues the read that completes turn.Result.
-func (t *Table) queueLineState(b *pgx.Batch, turn *Turn) {
-	b.Queue(t.sql("line_state"), t.consumer, turn.Line).QueryRow(func(row pgx.Row) error {
+// queueBacklogState queues the read that completes turn.Result.
+func (t *Table) queueBacklogState(b *pgx.Batch, turn *Turn) {
+	b.Queue(t.sql("backlog_state"), t.consumer, turn.Backlog).QueryRow(func(row pgx.Row) error {
 		var next pgtype.Interval
 		var messages int
 		err := row.Scan(&messages, pgscan.Interval(&next))

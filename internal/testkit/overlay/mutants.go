@@ -52,7 +52,7 @@ func mutants() map[string]Mutant {
 
 		"default-overtakes": {{"config.go", "cfg.Ordering = inbox.Strict", "cfg.Ordering = inbox.BestEffort"}},
 
-		"overtake-line": {{"inbox/inflight.go", "m.FollowsLine = !m.Ordered", "m.FollowsLine = false && !m.Ordered"}},
+		"overtake-backlog": {{"inbox/inflight.go", "m.FollowsBacklog = !m.Ordered", "m.FollowsBacklog = false && !m.Ordered"}},
 
 		"ack-unreplicated-record": {{"inbox/internal/attempt/standby.go", "if !it.Unconfirmed(res) {", "if true {"}},
 		"ack-cancelled-commit":    {{"inbox/internal/attempt/standby.go", "if !tx.parts[0].server.Standby {", "if true {"}},

@@ -8,25 +8,25 @@ import (
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// Lines is a [request.Lines] with fixed answers for all breakers.
-type Lines struct {
-	HasLine   bool
-	HeldSince time.Time
+// Backlogs is a [request.Backlogs] with fixed answers for all breakers.
+type Backlogs struct {
+	HasBacklog bool
+	HeldSince  time.Time
 }
 
-// Message returns a context that extends ctx, of a message with these lines.
-func (l Lines) Message(ctx context.Context) *request.Message {
-	return &request.Message{Context: ctx, Lines: l}
+// Message returns a context that extends ctx, of a message with these backlogs.
+func (l Backlogs) Message(ctx context.Context) *request.Message {
+	return &request.Message{Context: ctx, Backlogs: l}
 }
 
-// CanWait implements [request.Lines].
-func (l Lines) CanWait(request.Breaker) bool { return l.HasLine }
+// CanWait implements [request.Backlogs].
+func (l Backlogs) CanWait(request.Breaker) bool { return l.HasBacklog }
 
-// IsTrialReserved implements [request.Lines].
-func (Lines) IsTrialReserved(request.Breaker) bool { return false }
+// IsTrialReserved implements [request.Backlogs].
+func (Backlogs) IsTrialReserved(request.Breaker) bool { return false }
 
-// IsInTurn implements [request.Lines].
-func (Lines) IsInTurn() bool { return false }
+// IsInTurn implements [request.Backlogs].
+func (Backlogs) IsInTurn() bool { return false }
 
-// OutageSeenElsewhere implements [request.Lines].
-func (l Lines) OutageSeenElsewhere(request.Breaker, error) time.Time { return l.HeldSince }
+// OutageSeenElsewhere implements [request.Backlogs].
+func (l Backlogs) OutageSeenElsewhere(request.Breaker, error) time.Time { return l.HeldSince }

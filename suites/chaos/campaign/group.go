@@ -74,7 +74,7 @@ func (c *campaign) consumers(ctx context.Context, db store, result *Result) erro
 		setup: wire.Setup{
 			Broker: s.broker, Schema: db.name, Consumer: db.name, Topic: db.name,
 			Single: s.topology.single, Strict: s.ofInbox(), WorkAhead: s.workAhead(), MaxBatch: s.maxBatch,
-			Lines: s.point == wire.InLine,
+			Backlogs: s.point == wire.InBacklog,
 		},
 	}
 	runErr := g.runWithOperator(ctx)

@@ -104,7 +104,7 @@ var (
 // topologyOf gives about half of the groups a second process.
 func topologyOf(broker wire.Broker, point wire.Point) topology {
 	two := slices.Contains([]wire.Point{
-		wire.AfterClaim, wire.BeforeCommit, wire.BeforeAck, wire.InLine, wire.MidDrain,
+		wire.AfterClaim, wire.BeforeCommit, wire.BeforeAck, wire.InBacklog, wire.MidDrain,
 		wire.Stored, wire.Parked, wire.MidReplay, wire.MidRelease,
 	}, point)
 	switch {

@@ -25,7 +25,7 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 	}
 	defer pool.Close()
 	h := work(trap)
-	if setup.Lines {
+	if setup.Backlogs {
 		h = limited(h)
 	}
 	in, err := inbox.New(pool, setup.Consumer, h, config(setup, trap))
@@ -60,8 +60,8 @@ func config(setup wire.Setup, trap *trap) inbox.Config {
 		MaxBatch:      setup.MaxBatch,
 		Observer:      inbox.ObserverFunc(trap.observe),
 	}
-	if setup.Lines {
-		config.Observer = inbox.Observers(inbox.ObserverFunc(trap.observeLines), config.Observer)
+	if setup.Backlogs {
+		config.Observer = inbox.Observers(inbox.ObserverFunc(trap.observeBacklogs), config.Observer)
 	}
 	if setup.Strict {
 		config.Ordering = inbox.Strict

@@ -120,7 +120,7 @@ func (t *trap) triggers(point wire.Point, n int) bool {
 	switch {
 	case o.Point == wire.Worker500 && point == wire.AfterClaim:
 		return true // block all workers while leases accumulate
-	case (o.Point.OfInbox() || o.Point == wire.InLine) && !slices.Contains(t.phases[n], o.Point):
+	case (o.Point.OfInbox() || o.Point == wire.InBacklog) && !slices.Contains(t.phases[n], o.Point):
 		return false
 	case o.Hold == "" && o.Point != point || o.Hold != "" && o.Hold != point:
 		return false
@@ -194,14 +194,15 @@ func (t *trap) observe(_ context.Context, e inbox.Event) {
 	}
 }
 
-// observeLines notes the messages at [wire.InLine]. A keyed message that has never failed is stored for no other reason.
-func (t *trap) observeLines(_ context.Context, e inbox.Event) {
+// observeBacklogs notes the messages at [wire.InBacklog]. A keyed message that has never failed is stored for no
+// other reason.
+func (t *trap) observeBacklogs(_ context.Context, e inbox.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	joins := e.Kind == inbox.Storing && e.Attempt == 0
 	runs := e.Kind == inbox.Claimed && e.Attempt == 1 && !t.sourced[e.Message] && len(e.Message.Key) > 0
 	if joins || runs {
 		n := wire.CopyOf(e.Message)
-		t.phases[n] = append(t.phases[n], wire.InLine)
+		t.phases[n] = append(t.phases[n], wire.InBacklog)
 	}
 }

@@ -20,9 +20,10 @@ const (
 	MidDrain     Point = "mid-drain"     // this message delays the shutdown
 )
 
-// InLine is reached when a message joins the line of a rate limit, or runs from there.
-// Its consumers use BestEffort, where only the line keeps the order.
-const InLine Point = "in-line"
+// InBacklog is reached when a message joins the backlog of a rate limit, or runs from there.
+// Its consumers use BestEffort, where only the backlog keeps the order.
+// The value must be the one that the processes of an older revision know.
+const InBacklog Point = "in-line"
 
 // The inbox points name an operation on the held message. The moment within it
 // is random: see [Point.Moments].
@@ -43,7 +44,7 @@ const Crowd = 500
 // Points returns all points of a consumer.
 func Points() []Point {
 	return []Point{
-		AfterClaim, AfterHandler, BeforeCommit, AfterCommit, BeforeAck, AfterAck, InLine, MidDrain,
+		AfterClaim, AfterHandler, BeforeCommit, AfterCommit, BeforeAck, AfterAck, InBacklog, MidDrain,
 		Stored, Behind, Parked, MidReplay, MidRelease, Worker500,
 	}
 }
@@ -57,7 +58,7 @@ func (p Point) Moments() []Point {
 	switch p {
 	case MidDrain: // the message must still be unacknowledged when the drain begins
 		return []Point{AfterClaim, AfterHandler, BeforeCommit, AfterCommit, BeforeAck}
-	case InLine, Stored, Behind, Parked, MidRelease:
+	case InBacklog, Stored, Behind, Parked, MidRelease:
 		return []Point{AfterClaim, BeforeCommit, AfterCommit}
 	case MidReplay:
 		return []Point{AfterClaim, AfterHandler, BeforeCommit, AfterCommit}

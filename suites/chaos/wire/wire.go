@@ -38,8 +38,8 @@ type Setup struct {
 	// Strict keeps the order of a key across failures.
 	Strict bool
 
-	// Lines makes the messages meet rate limits, for which they wait in the inbox.
-	Lines bool
+	// Backlogs makes the messages meet rate limits, for which they wait in the inbox.
+	Backlogs bool `json:"Lines"` // the name that the processes of an older revision read
 
 	// WorkAhead is how many messages of the inbox a worker takes; 0 is the default.
 	WorkAhead int

@@ -1,4 +1,4 @@
--- Counts the replays of job $1 that have not failed, and wait behind their key or in a line. The job does
+-- Counts the replays of job $1 that have not failed, and wait behind their key or in a backlog. The job does
 -- not wait for their results: one blocked key, or one unavailable account, must not halt it.
 -- Locks nothing. Index: dead_letter_job_items_job_id_idx, dead_letters_pkey, inbox_messages_pkey.
 SELECT count(*)

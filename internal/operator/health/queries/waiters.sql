@@ -1,4 +1,4 @@
--- The first $3 messages in line $2 of consumer $1. Each has the number of those behind its key, up to $4.
+-- The first $3 messages in backlog $2 of consumer $1. Each has the number of those behind its key, up to $4.
 -- Locks: nothing. Index: inbox_messages_line_idx, inbox_messages_behind_idx.
 SELECT
     coalesce(i.message_text, d.message_text, i.message_id::text), left(coalesce(i.message_type, d.message_type, ''), 1024),

@@ -23,7 +23,7 @@ SELECT
         ORDER BY first.seq
         LIMIT 1
     ), ''),
-    coalesce(line.breaker, ''), timestamptz_send(line.since),
+    coalesce(backlog.breaker, ''), timestamptz_send(backlog.since),
     left(coalesce(CASE WHEN i.origin_transport = 'timer' THEN i.causation_id END, t.causation_id, ''), 1024),
     left(coalesce(i.message_text, t.message_text, ''), 1024), left(coalesce(i.message_type, t.message_type, ''), 1024),
     substring(coalesce(i.key, t.key) FOR 1024), left(coalesce(i.correlation_id, t.correlation_id, ''), 1024)
@@ -43,7 +43,7 @@ LEFT JOIN LATERAL (
     WHERE consumer_id = c.id AND message_id = m.id
     LIMIT 1
 ) AS i ON true
-LEFT JOIN LATERAL /* states/line.sql */ AS line ON true
+LEFT JOIN LATERAL /* states/backlog.sql */ AS backlog ON true
 LEFT JOIN LATERAL (
     SELECT due_at, set_at, message_text, message_type, key, correlation_id, causation_id
     FROM semel.timers

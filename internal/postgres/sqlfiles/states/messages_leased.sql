@@ -22,7 +22,7 @@ RETURNING
     s.lease_owner IS NOT NULL AS abandoned,
     CASE WHEN starts_with(i.errors[cardinality(i.errors)], 'semel attempts by schedule: ') THEN i.errors[cardinality(i.errors)] END AS tallies,
     i.waits_for, interval_send(i.refused_for), i.is_suspect IS TRUE, i.needs_repeat IS TRUE, i.routed IS TRUE,
-    interval_send(CASE WHEN isfinite(i.waits_since) THEN clock_timestamp() - i.waits_since END) AS in_line,
+    interval_send(CASE WHEN isfinite(i.waits_since) THEN clock_timestamp() - i.waits_since END) AS in_backlog,
     i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,
     i.content_type, timestamptz_send(i.occurred_at),
     i.payload, i.header_names, i.header_values, i.header_tags,

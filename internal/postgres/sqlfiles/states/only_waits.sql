@@ -1,4 +1,4 @@
--- Whether the stored message i is in a line, and its earlier failures no longer count. Otherwise the
+-- Whether the stored message i is in a backlog, and its earlier failures no longer count. Otherwise the
 -- wait would turn a short fault into a lasting one. Failures that have spanned 3 minutes still count.
 -- So does an error without an attempt: the message cannot be read, or has no handler.
 (

@@ -1,6 +1,6 @@
 -- The messages of consumer $1 in which a bounded search looks for failures. Long failures have long
--- delays, so these are the $3 that are ready last. The messages of a line are dated an hour ahead,
--- and can take all those places. So if there is a line, the $3 that are due next are added.
+-- delays, so these are the $3 that are ready last. The messages of a backlog are dated an hour ahead,
+-- and can take all those places. So if there is a backlog, the $3 that are due next are added.
 -- The hidden bounds keep the planner from sorting a table that it takes for small. The last one gives it the size.
 -- Index: inbox_messages_consumer_id_ready_at_idx, inbox_messages_line_idx.
 (

@@ -1,8 +1,8 @@
 -- Finds the keys of consumer $1 whose first message has been failing, postponed or parked for $2. Any time is
 -- enough if $3 messages wait behind it, or one behind a parked message.
--- A backlog without an error does not count, nor does a wait in a line. It reads at most $3 ready
--- and $3 parked rows, and the delayed candidates. It returns the $4 keys that hold up the most messages.
--- To rank a key it counts 100 of those messages, and estimates the rest from their places.
+-- A queue of messages without an error does not count, nor does a wait in an account's backlog. It reads at
+-- most $3 ready and $3 parked rows, and the delayed candidates. It returns the $4 keys that hold up the most
+-- messages. To rank a key it counts 100 of those messages, and estimates the rest from their places.
 -- Locks: nothing. Index: inbox_messages_consumer_id_ready_at_idx,
 -- inbox_messages_dead_letter_id_idx, inbox_messages_consumer_id_key_hash_seq_idx.
 WITH candidates AS MATERIALIZED (

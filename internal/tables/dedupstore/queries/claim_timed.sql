@@ -69,11 +69,11 @@ RETURNING
 --# A transaction that holds an advisory lock always gets it again.
 , NOT pg_try_advisory_xact_lock($9::bigint)
 --#end
---#if ChecksLine
---# This column is line_behind.sql of package stored. A test keeps the two equal.
+--#if ChecksBacklog
+--# This column is backlog_behind.sql of package stored. A test keeps the two equal.
 , (
--- Returns the line in which an earlier message of the key waits, if there is one. It replaces behind.sql for
--- an unordered message, which waits only for messages in a line.
+-- Returns the backlog in which an earlier message of the key waits, if there is one. It replaces behind.sql for
+-- an unordered message, which waits only for messages in a backlog.
 -- Unless a query names a system column, PostgreSQL prepares all columns for the join. That costs a third more.
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
 SELECT CASE WHEN i.ctid IS NOT NULL THEN waits_for END

@@ -2,7 +2,7 @@
 -- Generated from ../queries/claim_timed.sql by: go test ./internal/tables/dedupstore -run TestForm -update
 
 -- ==== 1. The claim of a new message
--- ==== {HasRow:false RemovesRow:false LocksKey:false ChecksLine:false YieldsKey:false}
+-- ==== {HasRow:false RemovesRow:false LocksKey:false ChecksBacklog:false YieldsKey:false}
 -- The engine's claim, with the transaction's settings folded in so that they cost no round trip.
 -- One row: claimed, and the session's lock_timeout is restored. No row: already
 -- settled; the claim's lock_timeout stays until the ROLLBACK that follows.
@@ -35,7 +35,7 @@ RETURNING
 ;
 
 -- ==== 2. The claim of a new message with a key
--- ==== {HasRow:false RemovesRow:false LocksKey:true ChecksLine:false YieldsKey:false}
+-- ==== {HasRow:false RemovesRow:false LocksKey:true ChecksBacklog:false YieldsKey:false}
 -- The engine's claim, with the transaction's settings folded in so that they cost no round trip.
 -- One row: claimed, and the session's lock_timeout is restored. No row: already
 -- settled; the claim's lock_timeout stays until the ROLLBACK that follows.
@@ -68,8 +68,8 @@ RETURNING
     current_setting('synchronous_standby_names') <> ''
 ;
 
--- ==== 3. The claim of a new message with a key, which follows a line
--- ==== {HasRow:false RemovesRow:false LocksKey:true ChecksLine:true YieldsKey:false}
+-- ==== 3. The claim of a new message with a key, which follows a backlog
+-- ==== {HasRow:false RemovesRow:false LocksKey:true ChecksBacklog:true YieldsKey:false}
 -- The engine's claim, with the transaction's settings folded in so that they cost no round trip.
 -- One row: claimed, and the session's lock_timeout is restored. No row: already
 -- settled; the claim's lock_timeout stays until the ROLLBACK that follows.
@@ -101,8 +101,8 @@ RETURNING
 ,
     current_setting('synchronous_standby_names') <> ''
 , (
--- Returns the line in which an earlier message of the key waits, if there is one. It replaces behind.sql for
--- an unordered message, which waits only for messages in a line.
+-- Returns the backlog in which an earlier message of the key waits, if there is one. It replaces behind.sql for
+-- an unordered message, which waits only for messages in a backlog.
 -- Unless a query names a system column, PostgreSQL prepares all columns for the join. That costs a third more.
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
 SELECT CASE WHEN i.ctid IS NOT NULL THEN waits_for END
@@ -118,7 +118,7 @@ LIMIT 1
 );
 
 -- ==== 4. The claim of a stored message whose row stays
--- ==== {HasRow:true RemovesRow:false LocksKey:false ChecksLine:false YieldsKey:false}
+-- ==== {HasRow:true RemovesRow:false LocksKey:false ChecksBacklog:false YieldsKey:false}
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
@@ -149,7 +149,7 @@ RETURNING
 ;
 
 -- ==== 5. The claim of a stored message whose row stays, with a key
--- ==== {HasRow:true RemovesRow:false LocksKey:true ChecksLine:false YieldsKey:false}
+-- ==== {HasRow:true RemovesRow:false LocksKey:true ChecksBacklog:false YieldsKey:false}
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
@@ -180,8 +180,8 @@ RETURNING
     current_setting('synchronous_standby_names') <> ''
 ;
 
--- ==== 6. The claim of a stored message whose row stays, with a key, which follows a line
--- ==== {HasRow:true RemovesRow:false LocksKey:true ChecksLine:true YieldsKey:false}
+-- ==== 6. The claim of a stored message whose row stays, with a key, which follows a backlog
+-- ==== {HasRow:true RemovesRow:false LocksKey:true ChecksBacklog:true YieldsKey:false}
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
@@ -211,8 +211,8 @@ RETURNING
 ,
     current_setting('synchronous_standby_names') <> ''
 , (
--- Returns the line in which an earlier message of the key waits, if there is one. It replaces behind.sql for
--- an unordered message, which waits only for messages in a line.
+-- Returns the backlog in which an earlier message of the key waits, if there is one. It replaces behind.sql for
+-- an unordered message, which waits only for messages in a backlog.
 -- Unless a query names a system column, PostgreSQL prepares all columns for the join. That costs a third more.
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
 SELECT CASE WHEN i.ctid IS NOT NULL THEN waits_for END
@@ -228,7 +228,7 @@ LIMIT 1
 );
 
 -- ==== 7. The claim of a stored message whose row is removed
--- ==== {HasRow:true RemovesRow:true LocksKey:false ChecksLine:false YieldsKey:false}
+-- ==== {HasRow:true RemovesRow:true LocksKey:false ChecksBacklog:false YieldsKey:false}
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
@@ -261,7 +261,7 @@ RETURNING
 ;
 
 -- ==== 8. The claim of a stored message whose row is removed, with a key
--- ==== {HasRow:true RemovesRow:true LocksKey:true ChecksLine:false YieldsKey:false}
+-- ==== {HasRow:true RemovesRow:true LocksKey:true ChecksBacklog:false YieldsKey:false}
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
@@ -294,8 +294,8 @@ RETURNING
     current_setting('synchronous_standby_names') <> ''
 ;
 
--- ==== 9. The claim of a stored message whose row is removed, with a key, which follows a line
--- ==== {HasRow:true RemovesRow:true LocksKey:true ChecksLine:true YieldsKey:false}
+-- ==== 9. The claim of a stored message whose row is removed, with a key, which follows a backlog
+-- ==== {HasRow:true RemovesRow:true LocksKey:true ChecksBacklog:true YieldsKey:false}
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
@@ -327,8 +327,8 @@ RETURNING
 ,
     current_setting('synchronous_standby_names') <> ''
 , (
--- Returns the line in which an earlier message of the key waits, if there is one. It replaces behind.sql for
--- an unordered message, which waits only for messages in a line.
+-- Returns the backlog in which an earlier message of the key waits, if there is one. It replaces behind.sql for
+-- an unordered message, which waits only for messages in a backlog.
 -- Unless a query names a system column, PostgreSQL prepares all columns for the join. That costs a third more.
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
 SELECT CASE WHEN i.ctid IS NOT NULL THEN waits_for END
@@ -344,7 +344,7 @@ LIMIT 1
 );
 
 -- ==== 10. The claim of a stored message that keeps its place in its key
--- ==== {HasRow:true RemovesRow:false LocksKey:true ChecksLine:false YieldsKey:true}
+-- ==== {HasRow:true RemovesRow:false LocksKey:true ChecksBacklog:false YieldsKey:true}
 -- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.

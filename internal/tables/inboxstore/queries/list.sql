@@ -8,7 +8,7 @@ SELECT
     i.seq, i.consumer, i.consumer_id, i.message_id, i.state, i.fingerprint,
     timestamptz_send(i.stored_at), timestamptz_send(i.ready_at), timestamptz_send(i.parked_at),
     timestamptz_send(i.first_failed_at), timestamptz_send(i.last_failed_at),
-    i.attempts, coalesce(i.dead_letter_id, 0), i.errors, i.damage, coalesce(line.breaker, ''), timestamptz_send(line.since),
+    i.attempts, coalesce(i.dead_letter_id, 0), i.errors, i.damage, coalesce(backlog.breaker, ''), timestamptz_send(backlog.since),
     i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,
     i.content_type, timestamptz_send(i.occurred_at),
     NULL::bytea AS payload, NULL::text[] AS header_names, NULL::bytea[] AS header_values, NULL::text AS header_tags,
@@ -69,5 +69,5 @@ FROM (
     ORDER BY i.seq
     LIMIT $7
 ) AS i
-LEFT JOIN LATERAL /* states/line.sql */ AS line ON true
+LEFT JOIN LATERAL /* states/backlog.sql */ AS backlog ON true
 ORDER BY i.seq

@@ -1,4 +1,4 @@
--- Reports whether no message and no timer is due within $2, and no message waits behind its key or in a line.
+-- Reports whether no message and no timer is due within $2, and no message waits behind its key or in a backlog.
 -- Locks: nothing.
 -- Index: inbox_messages_consumer_id_ready_at_idx, timers_consumer_id_due_at_idx, inbox_messages_behind_idx, inbox_messages_line_idx.
 SELECT (

@@ -1,5 +1,5 @@
 -- Readies at most $2 messages that wait behind others, for a consumer that has turned
--- ordering off. Using stored_at keeps the order of each key. Messages in a line go on waiting.
+-- ordering off. Using stored_at keeps the order of each key. Messages in a backlog go on waiting.
 -- The update finds its rows by ctid, for the reason given in take.sql. IS TRUE prevents
 -- a join, for which the planner would scan the whole table.
 -- Locks: the rows. Index: inbox_messages_behind_idx.

@@ -2,9 +2,9 @@
 -- unordered consumer may have deleted that row. The scan skips from key to key among those with
 -- waiting messages, and reads at most $3 from the hash $2 on. Using stored_at keeps the message
 -- ahead of those that resume_behind.sql readies.
--- A message in a line waits only for others in a line. It is not counted, because line_next.sql may just be late.
--- The update finds its rows by ctid, for the reason given in take.sql.
--- Returns the number of readied messages, and the last key if more may follow.
+-- A message in a backlog waits only for others in a backlog. It is not counted, because backlog_next.sql may
+-- just be late. The update finds its rows by ctid, for the reason given in take.sql. Returns the number of
+-- readied messages, and the last key if more may follow.
 -- Locks: the rows. Index: inbox_messages_behind_idx, inbox_messages_consumer_id_key_hash_seq_idx.
 WITH RECURSIVE waiting AS (
     (
