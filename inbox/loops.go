@@ -22,33 +22,33 @@ import (
 //
 // An inbox has one poller in each process. [Inbox.runPoller] starts its loops:
 //
-//	Poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
-//	Poller.renewAll         renews their leases            three times in a first lease
-//	Queue.checkDates        readies misdated rows          every minute, or less often
-//	backlogs.Tracker.WatchKeys   checks the keys in backlogs       up to ten times a second, while keys wait in backlogs
-//	backlogs.Tracker.Invite    asks MaxRate for turns         before each turn, while its messages wait in backlogs
-//	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
-//	retention.RetryWrite    records the settings           every StatementTimeout, if a write has failed
-//	scheduler.keepClockSet  repairs a schedule's timer     every minute
-//	losses.Run              checks for lost commits        every second
-//	Inbox.warnOfLeftTimers  warns of abandoned timers      every 15 seconds, at most 60 times
+//	Poller.pollUntilEnd         takes ready rows and timers      every second, and when this process readies one
+//	Poller.renewAll             renews their leases              three times in a first lease
+//	Queue.checkDates            readies misdated rows            every minute, or less often
+//	backlogs.Tracker.WatchKeys  checks the keys in backlogs      up to ten times a second, while keys wait in backlogs
+//	backlogs.Tracker.Invite     asks MaxRate for turns           before each turn, while its messages wait in backlogs
+//	retention.Purge             deletes expired rows             every 6 hours, in one of the processes
+//	retention.RetryWrite        records the settings             every StatementTimeout, if a write has failed
+//	scheduler.keepClockSet      repairs a schedule's timer       every minute
+//	losses.Run                  checks for lost commits          every second
+//	Inbox.warnOfLeftTimers      warns of abandoned timers        every 15 seconds, at most 60 times
 //
 // The loop of polls also runs these, when they are due:
 //
-//	Inbox.checkBlocked      reports blocked keys           every 10 seconds
-//	stuckRows.resume        readies rows of stuck keys     every 2 seconds, or less often
-//	backlogs.Turns.search      finds other processes' backlogs   every 2 seconds
-//	backlogs.Turns.Take        takes the rows of backlogs        when their breakers allow it
+//	Inbox.checkBlocked          reports blocked keys             every 10 seconds
+//	stuckRows.resume            readies rows of stuck keys       every 2 seconds, or less often
+//	backlogs.Fetcher.search     finds other processes' backlogs  every 2 seconds
+//	backlogs.Fetcher.Take       takes the rows of backlogs       when their breakers allow it
 //
 // Each source has these, and so has the poller. [run.startLoops] starts them:
 //
-//	pause.Run               reads the operator's pause     every second
-//	run.limitDrain          ends starts, cancels handlers  once, during a shutdown
+//	pause.Run                   reads the operator's pause       every second
+//	run.limitDrain              ends starts, cancels handlers    once, during a shutdown
 //
 // Two components start their own loops, which can run as long as a source or the poller does:
 //
-//	availability.Monitor    probes during an outage        with a backoff, up to OutageMaxDelay
-//	activity.Recorder       writes counts and alarms       every 10 seconds
+//	availability.Monitor        probes during an outage          with a backoff, up to OutageMaxDelay
+//	activity.Recorder           writes counts and alarms         every 10 seconds
 
 // runPoller handles stored messages, purges, and watches for lost commits.
 // One call in a process does so at a time, and a further call waits for its end.

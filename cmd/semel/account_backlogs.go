@@ -67,8 +67,8 @@ func waitText(breaker string, since time.Time) string {
 	return fmt.Sprintf("waiting for %q since %s", breaker, output.Time(since))
 }
 
-// waitsForItsTurn reports whether a message is delayed in a backlog. It runs when its turn comes, so its
+// waitsInBacklog reports whether a message is delayed in a backlog. It runs when a process fetches it, so its
 // ReadyAt is only an upper bound.
-func waitsForItsTurn(r *inboxstore.Record) bool {
+func waitsInBacklog(r *inboxstore.Record) bool {
 	return r.State == inboxstore.StateDelayed && !r.WaitsSince.IsZero()
 }

@@ -36,7 +36,7 @@ func backlogsOf(t *testing.T, db *pgtest.DB) []shownWait {
 	return status.Consumers[0].Lines
 }
 
-// awaitOutput repeats a command, because a message is taken for a moment in each turn of its backlog.
+// awaitOutput repeats a command, because a message is taken for a moment in each fetch from its backlog.
 func awaitOutput(t *testing.T, db *pgtest.DB, want string, args ...string) {
 	t.Helper()
 	testkit.Await(t, want, func() bool { return strings.Contains(mustRun(t, db, args...), want) })

@@ -170,7 +170,7 @@ func printStored(w io.Writer, records []inboxstore.Record) error {
 	for i := range records {
 		r := &records[i]
 		ready, letter := "", ""
-		if waitsForItsTurn(r) {
+		if waitsInBacklog(r) {
 			ready = "in its turn"
 		} else if !r.ReadyAt.IsZero() {
 			ready = output.Time(r.ReadyAt)
@@ -357,7 +357,7 @@ func inboxStatusObject(st *inboxstore.Status) output.Object {
 // upper bound, and its label says so.
 func storedTimes(r *inboxstore.Record) []namedTime {
 	ready := "ready"
-	if waitsForItsTurn(r) {
+	if waitsInBacklog(r) {
 		ready = "ready at latest"
 	}
 	return []namedTime{

@@ -202,7 +202,7 @@ type sceneBacklogs struct {
 	fromBacklog bool
 }
 
-func (b sceneBacklogs) IsInTurn() bool { return b.fromBacklog }
+func (b sceneBacklogs) IsFromBacklog() bool { return b.fromBacklog }
 
 // limitedHost is the base transport of a scene, and the schedule of its MaxRate.
 type limitedHost struct {

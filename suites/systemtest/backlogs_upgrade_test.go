@@ -72,7 +72,7 @@ func TestUpgrade_SharedBacklog(t *testing.T) {
 				b.awaitRows(t, 9, `waits_for IS NOT NULL`)
 
 				b.startPayer(t, tt.finisher, ofFinisher)
-				testkit.Await(t, "a turn of the second worker", func() bool { _, n := ofFinisher.seen(); return n > 0 })
+				testkit.Await(t, "a fetch of the second worker", func() bool { _, n := ofFinisher.seen(); return n > 0 })
 				sent = append(sent, payments("other", 1, 1)...)
 				_, err = in.StoreAll(t.Context(), sent[9:])
 				require.NoError(t, err)

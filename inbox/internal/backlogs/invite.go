@@ -22,24 +22,24 @@ type question struct {
 }
 
 // Invite asks for the invitations of all backlogs, and wakes the poller for each, until ctx ends.
-func (b *Tracker) Invite(ctx context.Context) {
+func (t *Tracker) Invite(ctx context.Context) {
 	for ctx.Err() == nil {
-		questions, next := b.scheduler.questions()
+		questions, next := t.scheduler.questions()
 		for _, q := range questions {
 			invited, turn, err := q.quota.Schedule.Invite(ctx, q.quota.Name, q.n)
 			askIn := min(turn.AskIn(), maxInviteDelay)
 			if err != nil { // let one message run, whose request then reports the error
 				invited, askIn = 1, retryDelay
 			}
-			b.scheduler.noteInvited(q.backlog, invited, askIn)
+			t.scheduler.noteInvited(q.backlog, invited, askIn)
 			if invited > 0 {
-				b.wakePoller()
+				t.wakePoller()
 			}
 		}
 		if len(questions) == 0 {
 			select {
 			case <-next:
-			case <-b.scheduler.changed:
+			case <-t.scheduler.changed:
 			case <-ctx.Done():
 			}
 		}

@@ -40,13 +40,13 @@ func (m *Member) CanWait(b request.Breaker) bool {
 	return m.MayJoin() && !slices.ContainsFunc(m.Tracker.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
-// IsTrialReserved implements [request.Backlogs]. The trial is reserved for the rows that a turn has taken.
+// IsTrialReserved implements [request.Backlogs]. The trial is reserved for the rows that a fetch has taken.
 func (m *Member) IsTrialReserved(b request.Breaker) bool {
-	return m.MayJoin() && !m.IsInTurn() && m.Tracker.scheduler.Has(b)
+	return m.MayJoin() && !m.IsFromBacklog() && m.Tracker.scheduler.Has(b)
 }
 
-// IsInTurn implements [request.Backlogs].
-func (m *Member) IsInTurn() bool { return m.Row != nil && m.Row.InTurn }
+// IsFromBacklog implements [request.Backlogs].
+func (m *Member) IsFromBacklog() bool { return m.Row != nil && m.Row.FromBacklog }
 
 // OutageSeenElsewhere implements [request.Backlogs]. Each process has its own breakers, so only the row in a
 // backlog shows that another process has found the dependency unavailable. It returns the time at which the
@@ -110,21 +110,21 @@ func (s *scheduler) hasQuota(backlog string) bool {
 	return bl != nil && bl.quota != nil
 }
 
-// join notes that the message is now stored in a backlog, and wakes the poller to plan the backlog's turn.
+// join notes that the message is now stored in a backlog, and wakes the poller to plan the backlog's fetch.
 func (m *Member) join(place *stored.Place) {
-	b := m.Tracker
+	t := m.Tracker
 	if len(m.Message.Key) > 0 {
-		b.keys.Add(m.keyHash(), place.Backlog)
+		t.keys.Add(m.keyHash(), place.Backlog)
 	}
 	if place.Breaker == nil {
 		// The message waits only for an earlier one of its key. That one may have left before it could see this
 		// row, so the next poll must look at the key.
-		b.scheduler.CheckKeyLater(m.keyHash())
+		t.scheduler.CheckKeyLater(m.keyHash())
 	} else {
-		b.scheduler.Join(place)
-		b.cfg.OnJoin(place.Breaker)
+		t.scheduler.Join(place)
+		t.cfg.OnJoin(place.Breaker)
 	}
-	b.wakePoller()
+	t.wakePoller()
 }
 
 // ForbidsBatch reports whether the message would probably roll a batch back, because its key or its

@@ -105,7 +105,7 @@ func TestMember_BesideABacklog(t *testing.T) {
 		{name: "Gate", cfg: Config{Gates: []*breaker.Breaker{bank}}, want: rules{leavesTrial: true, forbidsBatch: true}},
 		{name: "Retry", adjust: func(m *Member) { m.Row = &stored.Row{} }, want: rules{canWait: true, leavesTrial: true, forbidsBatch: true}},
 		{name: "OrderedRetry", cfg: Config{Ordered: isOrdered}, adjust: func(m *Member) { m.Row = &stored.Row{} }, want: rules{canWait: true, leavesTrial: true}},
-		{name: "InItsTurn", adjust: func(m *Member) { m.Row = rowIn("bank"); m.Row.InTurn = true }, want: rules{canWait: true, forbidsBatch: true}},
+		{name: "FromItsBacklog", adjust: func(m *Member) { m.Row = rowIn("bank"); m.Row.FromBacklog = true }, want: rules{canWait: true, forbidsBatch: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestMember_WaitsInMemory(t *testing.T) {
 		{name: "BacklogStandsStill", adjust: func(*Member) {}},
 		{name: "BacklogAdvances", adjust: advance, want: true},
 		{name: "BacklogIsHeldAgain", retryIn: time.Hour, adjust: advance},
-		{name: "PollerHoldsARow", adjust: func(m *Member) { m.Tracker.Turns().Hold(rowIn("bank")) }, want: true},
+		{name: "PollerHoldsARow", adjust: func(m *Member) { m.Tracker.NewFetcher().Hold(rowIn("bank")) }, want: true},
 		{name: "BrokerMayDropIt", adjust: func(m *Member) { advance(m); m.nearLimit = true }},
 	}
 	for _, tt := range tests {

@@ -18,7 +18,7 @@ const (
 	// later.
 	maxKnown = 10_000
 
-	// retryDelay is the wait before a backlog's next turn, if the statement of its last turn has failed.
+	// retryDelay is the wait before a backlog's next fetch, if the statement of its last fetch has failed.
 	retryDelay = time.Second
 )
 
@@ -26,10 +26,10 @@ const (
 // safe for concurrent use.
 //
 // A [backlog] is paused while its breaker
-// backs off. Afterwards it gets turns, in each of which the poller leases some of its messages. If the
+// backs off. Afterwards the poller leases some of its messages with each fetch. If the
 // breaker rejects one of them again, that message returns to its place and the backlog is paused again.
 //
-// While the breaker is open, a turn is a trial: it takes one message, to test the dependency.
+// While the breaker is open, a fetch is a trial: it takes one message, to test the dependency.
 type scheduler struct {
 	// maxPerBacklog and maxTotal limit the messages that the poller holds from one backlog, and from all backlogs
 	// together. This leaves capacity for other stored messages.
@@ -52,7 +52,7 @@ type scheduler struct {
 	taken  int // taken counts the messages that the poller holds from all backlogs.
 
 	// keysToCheck has the hashes of keys whose first stored message may be waiting for a predecessor that
-	// has left. The poller makes such a message ready when it takes the next turns.
+	// has left. The poller makes such a message ready with its next fetches.
 	keysToCheck map[int64]bool
 }
 
@@ -83,7 +83,7 @@ func (s *scheduler) Join(p *stored.Place) {
 	bl := s.named(p.Backlog)
 	bl.noteChange()
 	// Breakers of the same name get numbered backlogs: see [scheduler.Name]. If this backlog belongs to another
-	// breaker, the message moves to a higher number after its next turn. All further breakers share the
+	// breaker, the message moves to a higher number after its next fetch. All further breakers share the
 	// last number.
 	if bl.belongsToOther(p.Breaker) && !isLastName(bl.name) {
 		return
@@ -95,7 +95,7 @@ func (s *scheduler) Join(p *stored.Place) {
 	}
 	bl.quota = cmp.Or(p.Quota, bl.quota)
 	s.noteChangeOf(bl)
-	if p.RetryIn > 0 && bl.pausedUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
+	if p.RetryIn > 0 && bl.pausedUntil.IsZero() { // otherwise steady arrivals could postpone the fetch for ever
 		bl.pausedUntil = time.Now().Add(p.RetryIn)
 	}
 }
@@ -113,9 +113,9 @@ func (s *scheduler) named(name string) *backlog {
 	return bl
 }
 
-// BeginTurns returns the turns that are due, for at most room messages, and the keys of [scheduler.CheckKeyLater].
-// Only one goroutine may call it and [scheduler.EndTurns].
-func (s *scheduler) BeginTurns(room int) (turns []stored.Turn, keys []int64) {
+// BeginFetches returns the fetches that are due, for at most room messages, and the keys of
+// [scheduler.CheckKeyLater]. Only one goroutine may call it and [scheduler.EndFetches].
+func (s *scheduler) BeginFetches(room int) (fetches []stored.Fetch, keys []int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -124,15 +124,15 @@ func (s *scheduler) BeginTurns(room int) (turns []stored.Turn, keys []int64) {
 	due = due[:min(len(due), room)]
 	for _, bl := range due {
 		if limit := min(s.capacityOf(bl), room/len(due)); limit > 0 { // a request may just have taken the last seat
-			turns = append(turns, bl.beginTurn(limit, now))
+			fetches = append(fetches, bl.beginFetch(limit, now))
 		}
 	}
 	keys = slices.Collect(maps.Keys(s.keysToCheck))
 	clear(s.keysToCheck)
-	return turns, keys
+	return fetches, keys
 }
 
-// due returns the backlogs that may have a turn now, least recently served first. The caller holds mu.
+// due returns the backlogs from which the poller may fetch now, least recently served first. The caller holds mu.
 func (s *scheduler) due(now time.Time) (due []*backlog) {
 	var unpaused []*backlog
 	for _, bl := range s.byName {
@@ -144,7 +144,7 @@ func (s *scheduler) due(now time.Time) (due []*backlog) {
 		}
 		s.noteChangeOf(bl) // a seat may have become free, or the pause may have ended
 	}
-	slices.SortFunc(unpaused, func(a, b *backlog) int { return a.lastTurn.Compare(b.lastTurn) })
+	slices.SortFunc(unpaused, func(a, b *backlog) int { return a.lastFetch.Compare(b.lastFetch) })
 	trials := s.trialsLeft()
 	for _, bl := range unpaused {
 		switch {
@@ -157,19 +157,19 @@ func (s *scheduler) due(now time.Time) (due []*backlog) {
 	return due
 }
 
-// EndTurns records the results of turns. The caller must call [scheduler.Release] for each message that
+// EndFetches records the results of fetches. The caller must call [scheduler.Release] for each message that
 // they took.
-func (s *scheduler) EndTurns(turns []stored.Turn) {
+func (s *scheduler) EndFetches(fetches []stored.Fetch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, turn := range turns {
-		bl, found := s.byName[turn.Backlog], turn.Result
+	for _, fetch := range fetches {
+		bl, found := s.byName[fetch.Backlog], fetch.Result
 		bl.hasOneRunnable = found.HasOneRunnable
 		bl.taken += found.Taken
 		s.taken += found.Taken
 		s.noteChangeOf(bl)
 		switch {
-		case bl.changedDuringTurn, found.Taken > 0: // the backlog may have more messages, so its next turn is due now
+		case bl.changedDuringFetch, found.Taken > 0: // the backlog may have more messages, so its next fetch is due now
 			bl.emptyUntil = time.Time{}
 		case found.Exists, bl.taken > 0:
 			bl.emptyUntil = time.Now().Add(found.NextDueIn)
@@ -179,7 +179,7 @@ func (s *scheduler) EndTurns(turns []stored.Turn) {
 	}
 }
 
-// Release notes that the poller no longer holds a message of a turn. It reports whether a poll is useful now,
+// Release notes that the poller no longer holds a message of a fetch. It reports whether a poll is useful now,
 // which it is not if the backlog must first be invited.
 func (s *scheduler) Release(name string) (needsPoll bool) {
 	s.mu.Lock()
@@ -203,8 +203,8 @@ func (s *scheduler) CheckKeyLater(hash int64) {
 	}
 }
 
-// NextTurnIn returns the time until the next turn is due, but at most longest.
-func (s *scheduler) NextTurnIn(longest time.Duration) time.Duration {
+// NextFetchIn returns the time until the next fetch is due, but at most longest.
+func (s *scheduler) NextFetchIn(longest time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, mayTry := time.Now(), s.trialsLeft() > 0

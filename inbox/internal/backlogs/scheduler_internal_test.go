@@ -13,22 +13,22 @@ import (
 	"github.com/semel-go/semel/internal/tables/stored"
 )
 
-// Held messages arrive all the time, and each reports a further wait. The backlog still gets its turn.
-func TestScheduler_ArrivalsPostponeNoTurn(t *testing.T) {
+// Held messages arrive all the time, and each reports a further wait. The backlog still gets its fetch.
+func TestScheduler_ArrivalsPostponeNoFetch(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
 		s, b := newScheduler(4, 16, nil), breaker.New("a", breaker.Config{})
 		for range 10 {
 			s.Join(&stored.Place{Backlog: "a", Breaker: b, RetryIn: time.Second})
-			turns, _ := s.BeginTurns(16)
-			require.Empty(t, turns)
+			fetches, _ := s.BeginFetches(16)
+			require.Empty(t, fetches)
 			time.Sleep(100 * time.Millisecond)
 		}
 
-		turns, _ := s.BeginTurns(16)
+		fetches, _ := s.BeginFetches(16)
 
-		require.Equal(t, []stored.Turn{{Backlog: "a", Limit: 5}}, turns)
+		require.Equal(t, []stored.Fetch{{Backlog: "a", Limit: 5}}, fetches)
 	})
 }
 
@@ -40,47 +40,47 @@ func TestScheduler_ShareTheWorker(t *testing.T) {
 	s.Add(names...)
 	var served []string
 	for range 2 {
-		turns, _ := s.BeginTurns(4)
-		for i := range turns {
-			turns[i].Result = stored.BacklogState{Exists: true, Taken: turns[i].Limit}
+		fetches, _ := s.BeginFetches(4)
+		for i := range fetches {
+			fetches[i].Result = stored.BacklogState{Exists: true, Taken: fetches[i].Limit}
 		}
-		s.EndTurns(turns)
-		require.Equal(t, time.Hour, s.NextTurnIn(time.Hour))
-		for _, turn := range turns {
-			served = append(served, turn.Backlog)
-			s.Release(turn.Backlog)
+		s.EndFetches(fetches)
+		require.Equal(t, time.Hour, s.NextFetchIn(time.Hour))
+		for _, fetch := range fetches {
+			served = append(served, fetch.Backlog)
+			s.Release(fetch.Backlog)
 		}
 	}
 
 	require.ElementsMatch(t, names, served)
 }
 
-// A message joins while a turn finds its backlog empty. Only the next turn may forget that backlog.
-func TestScheduler_JoinDuringATurn(t *testing.T) {
+// A message joins while a fetch finds its backlog empty. Only the next fetch may forget that backlog.
+func TestScheduler_JoinDuringAFetch(t *testing.T) {
 	t.Parallel()
 
 	s := newScheduler(4, 16, nil)
 	s.Add("a")
-	turns, _ := s.BeginTurns(16)
+	fetches, _ := s.BeginFetches(16)
 	s.Join(&stored.Place{Backlog: "a", Breaker: breaker.New("a", breaker.Config{})})
-	s.EndTurns(turns)
+	s.EndFetches(fetches)
 	require.False(t, s.IsEmpty())
 
-	turns, _ = s.BeginTurns(16)
-	s.EndTurns(turns)
+	fetches, _ = s.BeginFetches(16)
+	s.EndFetches(fetches)
 	require.True(t, s.IsEmpty())
 }
 
-// A few messages are always refused, and due again before the last of them has run. They must not take every turn.
+// A few messages are always refused, and due again before the last of them has run. They must not take every fetch.
 func TestScheduler_RefusalLetsOthersTry(t *testing.T) {
 	t.Parallel()
 
 	s := newScheduler(1, 16, nil)
 	s.Join(&stored.Place{Backlog: "a", Breaker: breaker.New("a", breaker.Config{})})
 
-	turns, _ := s.BeginTurns(16)
+	fetches, _ := s.BeginFetches(16)
 
-	require.Equal(t, stored.PreferOldestUntried, turns[0].Prefer)
+	require.Equal(t, stored.PreferOldestUntried, fetches[0].Prefer)
 }
 
 // Another process has begun a backlog, whose provider may hang. One message tests it before the others follow.
@@ -89,16 +89,16 @@ func TestScheduler_FoundBacklogBeginsWithATrial(t *testing.T) {
 
 	s := newScheduler(4, 16, nil)
 	s.Add("a")
-	turns, _ := s.BeginTurns(16)
-	require.Equal(t, []stored.Turn{{Backlog: "a", Limit: 1, Prefer: stored.PreferOldestUntried, IsTrial: true}}, turns)
-	turns[0].Result = stored.BacklogState{Exists: true, Taken: 1}
-	s.EndTurns(turns)
+	fetches, _ := s.BeginFetches(16)
+	require.Equal(t, []stored.Fetch{{Backlog: "a", Limit: 1, Prefer: stored.PreferOldestUntried, IsTrial: true}}, fetches)
+	fetches[0].Result = stored.BacklogState{Exists: true, Taken: 1}
+	s.EndFetches(fetches)
 	s.Release("a")
 	s.Add("a")
 
-	turns, _ = s.BeginTurns(16)
+	fetches, _ = s.BeginFetches(16)
 
-	require.Equal(t, []stored.Turn{{Backlog: "a", Limit: 5}}, turns)
+	require.Equal(t, []stored.Fetch{{Backlog: "a", Limit: 5}}, fetches)
 }
 
 func TestScheduler_MayHangAfterATimeout(t *testing.T) {

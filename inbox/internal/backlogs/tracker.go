@@ -43,7 +43,7 @@ func NewTracker(cfg Config) *Tracker {
 }
 
 // HasBacklog reports whether messages wait for dependency in a backlog.
-func (b *Tracker) HasBacklog(dependency *breaker.Breaker) bool { return b.scheduler.Has(dependency) }
+func (t *Tracker) HasBacklog(dependency *breaker.Breaker) bool { return t.scheduler.Has(dependency) }
 
 // WatchKeys regularly reads the first row of each key that waits in a backlog, until ctx ends. If that row
 // has changed, the backlog is progressing, perhaps through the work of another process.
@@ -53,32 +53,32 @@ func (b *Tracker) HasBacklog(dependency *breaker.Breaker) bool { return b.schedu
 //
 // It ignores errors, because the next poll reports them. Without a successful read no backlog counts as
 // progressing, so no delivery waits in memory.
-func (b *Tracker) WatchKeys(ctx context.Context) {
-	for read := 1; pace.Sleep(b.keys.ReadDelay(), ctx.Done()); read++ {
-		for b.keys.IsEmpty() {
+func (t *Tracker) WatchKeys(ctx context.Context) {
+	for read := 1; pace.Sleep(t.keys.ReadDelay(), ctx.Done()); read++ {
+		for t.keys.IsEmpty() {
 			select {
-			case <-b.keys.Added():
+			case <-t.keys.Added():
 			case <-ctx.Done():
 				return
 			}
 		}
 		var omitted map[string]bool
 		if read%throttledReadEvery != 0 {
-			omitted = b.scheduler.Throttled()
+			omitted = t.scheduler.Throttled()
 		}
-		hashes := b.keys.BeginRead(omitted)
+		hashes := t.keys.BeginRead(omitted)
 		if len(hashes) == 0 {
 			continue
 		}
-		if first, err := b.cfg.Rows.FirstRows(ctx, b.cfg.DB, hashes, b.cfg.Ordered()); err == nil {
-			b.keys.EndRead(hashes, first)
+		if first, err := t.cfg.Rows.FirstRows(ctx, t.cfg.DB, hashes, t.cfg.Ordered()); err == nil {
+			t.keys.EndRead(hashes, first)
 		}
 	}
 }
 
-func (b *Tracker) wakePoller() {
+func (t *Tracker) wakePoller() {
 	select {
-	case b.cfg.WakePoller <- struct{}{}:
+	case t.cfg.WakePoller <- struct{}{}:
 	default:
 	}
 }

@@ -70,7 +70,7 @@ func TestTracker_ReadsThrottledKeysRarely(t *testing.T) {
 
 				db.isEmpty.Store(true)
 				tracker.scheduler.mu.Lock()
-				delete(tracker.scheduler.byName, "carrier") // as after a turn that finds the backlog empty
+				delete(tracker.scheduler.byName, "carrier") // as after a fetch that finds the backlog empty
 				tracker.scheduler.mu.Unlock()
 				time.Sleep(tracker.keys.ReadDelay())
 				require.True(t, tracker.keys.IsEmpty())

@@ -93,7 +93,7 @@ func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause e
 	}
 
 	// A row that was in a backlog returns to it, so that the later messages of its key go on waiting. With Tried,
-	// the row gets no turn until its delay is over. The other fields keep the row's history.
+	// no fetch takes the row until its delay is over. The other fields keep the row's history.
 	if row.Backlog.Valid {
 		place := &stored.Place{Backlog: row.Backlog.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
 		q.logLeaseError(ctx, q.Rows.Join(context.WithoutCancel(ctx), q.DB, row, place, delay))

@@ -67,8 +67,9 @@ type Message struct {
 	Behind  string    // for the state behind, the id of the first message of its key
 
 	// WaitsFor names the circuit breaker that the message waits for. Such messages form the breaker's
-	// backlog. The message runs when its turn comes, usually long before ReadyAt. At ReadyAt it is tried even
-	// without a turn. WaitsSince is the start of the wait, and zero for a message in no backlog.
+	// backlog. The message runs when a process fetches it from there, usually long before ReadyAt. At ReadyAt
+	// it is tried even without a fetch. WaitsSince is the start of the wait, and zero for a message in no
+	// backlog.
 	WaitsFor   string
 	WaitsSince time.Time
 

@@ -29,8 +29,8 @@ type Backlogs interface {
 	// trials of backlogs occupy.
 	IsTrialReserved(b Breaker) bool
 
-	// IsInTurn reports whether the message was taken from a backlog.
-	IsInTurn() bool
+	// IsFromBacklog reports whether the message was taken from a backlog.
+	IsFromBacklog() bool
 
 	// OutageSeenElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
 	// time at which that process's breaker for the same dependency made the message wait. If the message now
@@ -55,5 +55,5 @@ type noBacklogs struct{}
 
 func (noBacklogs) CanWait(Breaker) bool                         { return false }
 func (noBacklogs) IsTrialReserved(Breaker) bool                 { return false }
-func (noBacklogs) IsInTurn() bool                               { return false }
+func (noBacklogs) IsFromBacklog() bool                          { return false }
 func (noBacklogs) OutageSeenElsewhere(Breaker, error) time.Time { return time.Time{} }

@@ -70,7 +70,7 @@ type Record struct {
 	ReadyAt time.Time
 
 	// WaitsFor names the breaker in whose backlog it waits, also behind an earlier message of its key.
-	// It then runs in its turn, usually long before ReadyAt. WaitsSince is the start of that
+	// It then runs when a process fetches it, usually long before ReadyAt. WaitsSince is the start of that
 	// wait, and zero for a message in no backlog.
 	WaitsFor   string
 	WaitsSince time.Time

@@ -10,16 +10,16 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// This file has the statements on backlogs. A turn takes some of the messages of a backlog. Package backlogs
-// decides when a backlog gets a turn.
+// This file has the statements on backlogs. A [Fetch] takes some of the messages of a backlog, and package
+// backlogs decides when.
 //
 // Several batches start with the statement backlog_begin. It only changes settings for that transaction: it
 // makes the planner use the indexes, and turns synchronous_commit off.
 
 const (
-	// turnTimeout is the time after which a row in a backlog becomes ready without a turn.
-	// So the row still runs if no process gives its backlog a turn.
-	turnTimeout = time.Hour
+	// fetchTimeout is the time after which a row in a backlog becomes ready without a fetch.
+	// So the row still runs if no process fetches from its backlog.
+	fetchTimeout = time.Hour
 
 	// backlogsPerStep bounds a call of [Table.Backlogs], because the poller takes no rows during that call.
 	backlogsPerStep = 1000
@@ -38,8 +38,8 @@ func (t *Table) QueueJoin(b *pgx.Batch, r *NewRow, p *Place) {
 
 func joinArgs(id dedup.ID, owner pgtype.UUID, p *Place, d Delay, routed bool) []any {
 	var timeout time.Duration
-	if p.Breaker != nil { // otherwise no breaker holds the row, so it need not wait for a turn
-		timeout = turnTimeout
+	if p.Breaker != nil { // otherwise no breaker holds the row, so it need not wait for a fetch
+		timeout = fetchTimeout
 	}
 	return []any{id, owner, Interval(d.For), d.Attempts, d.failing(), d.errors(), p.Backlog, Interval(timeout), p.Tried, p.NeedsRepeat, Interval(p.RefusedFor), p.Suspect, routed}
 }

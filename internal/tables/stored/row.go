@@ -40,10 +40,10 @@ type Row struct {
 	// Abandoned reports that the last lease expired, so its process may have crashed.
 	Abandoned bool
 
-	// Backlog names the backlog in which the row waits for a breaker. InTurn reports that a [Turn] of that backlog
-	// has taken the row, and not an ordinary poll.
-	Backlog pgtype.Text
-	InTurn  bool
+	// Backlog names the backlog in which the row waits for a breaker. FromBacklog reports that a [Fetch] of
+	// that backlog has taken the row, and not an ordinary poll.
+	Backlog     pgtype.Text
+	FromBacklog bool
 
 	// InBacklogFor is the time since the row first joined a backlog.
 	InBacklogFor time.Duration

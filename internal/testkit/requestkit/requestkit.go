@@ -25,8 +25,8 @@ func (l Backlogs) CanWait(request.Breaker) bool { return l.HasBacklog }
 // IsTrialReserved implements [request.Backlogs].
 func (Backlogs) IsTrialReserved(request.Breaker) bool { return false }
 
-// IsInTurn implements [request.Backlogs].
-func (Backlogs) IsInTurn() bool { return false }
+// IsFromBacklog implements [request.Backlogs].
+func (Backlogs) IsFromBacklog() bool { return false }
 
 // OutageSeenElsewhere implements [request.Backlogs].
 func (l Backlogs) OutageSeenElsewhere(request.Breaker, error) time.Time { return l.HeldSince }

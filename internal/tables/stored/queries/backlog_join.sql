@@ -1,7 +1,7 @@
 -- Puts a message into backlog $8, behind any earlier one of its key that is in a backlog.
 -- A message whose call must be repeated in time ($11) has already overtaken those, and stays ahead of the
--- other keys too. It keeps that mark while it is in the same backlog. If the message was tried ($10), it gets
--- no turn for $4. After a further $9 it is ready without a turn.
+-- other keys too. It keeps that mark while it is in the same backlog. If the message was tried ($10), no
+-- fetch takes it for $4. After a further $9 it is ready without a fetch.
 --
 -- The lease's owner $3 is NULL for a row that this transaction has inserted. If such a row waits behind its
 -- key, it is not changed. For a leased row without failures, the commit does not wait for the disk, because

@@ -1,5 +1,5 @@
 -- Counts up to two messages of backlog $2 that are not behind their key, and returns the time until another
--- turn is useful. That time is limited, because other processes change the backlog too.
+-- fetch is useful. That time is limited, because other processes change the backlog too.
 -- Locks: nothing. Index: inbox_messages_line_idx.
 WITH backlog AS NOT MATERIALIZED (
     SELECT waits_until

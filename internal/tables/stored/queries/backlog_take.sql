@@ -1,4 +1,4 @@
--- Takes the messages for one turn of backlog $2: see stored.Turn. It leases at most $6 messages to poller $3
+-- Takes the messages for one fetch from backlog $2: see stored.Fetch. It leases at most $6 messages to poller $3
 -- and, beyond the first, at most $7 bytes. The lease is $4, or $5 for a message that has failed.
 -- Untried messages go first with $8, and the newest of them with $9.
 -- Locks: the candidates, and passes over those that others hold. Index: inbox_messages_line_idx.
