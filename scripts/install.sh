@@ -166,7 +166,7 @@ check_together() {
 	for module in "${addons[@]}"; do
 		quietly go get "$semel/$module"
 	done
-	import_packages inbox/inboxtest "${addons[@]}"
+	import_packages inbox/inboxtest transports/kafka "${addons[@]}" # the README adds Kafka to its program
 	copy_programs "$published/README.md" "$published/docs/guides/service.md"
 	tidy_and_build "$newest"
 	[ ! -e "$(go list -m -f '{{.Dir}}' "$semel")/suites" ] ||
@@ -178,6 +178,7 @@ check_together() {
 	[[ $(./semel version) == "semel $newest,"* ]] || fail "the command from $source is not at $newest: $(./semel version)"
 
 	run_program TestReadme_Program
+	run_program TestReadme_Kafka
 	run_program TestStart_WholeService
 }
 

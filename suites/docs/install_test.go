@@ -28,10 +28,13 @@ func TestInstall_ReadmeFromAClone(t *testing.T) {
 
 	home := t.TempDir()
 	shop := filepath.Join(home, "shop")
-	runScript(t, home, blocks(section(t, read(t, "README.md"), "Use it"), "sh")...)
-	require.NoError(t, os.WriteFile(filepath.Join(shop, "main.go"), []byte(readmeProgram(t)), 0o600))
+	runScript(t, home, blocks(section(t, read(t, "README.md"), "Your first program"), "sh")...)
 
-	runScript(t, shop, "go mod tidy", "go build .", "../bin/semel version")
+	for _, program := range []string{readmeProgram(t), readmeProgramFor(t, "kafka")} {
+		require.NoError(t, os.WriteFile(filepath.Join(shop, "main.go"), []byte(program), 0o600))
+		runScript(t, shop, "go mod tidy", "go build .")
+	}
+	runScript(t, shop, "../bin/semel version")
 }
 
 // A reader copies the payment service with its test, and imports each further module.

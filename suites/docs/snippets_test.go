@@ -63,7 +63,7 @@ func TestSnippets_AreExamples(t *testing.T) {
 func TestSnippets_ProgramsCompile(t *testing.T) {
 	t.Parallel()
 
-	for _, source := range []string{readmeProgram(t), serviceProgram(t)} {
+	for _, source := range []string{readmeProgram(t), readmeProgramFor(t, "kafka"), readmeProgramFor(t, "rabbitmq"), serviceProgram(t)} {
 		file := filepath.Join(t.TempDir(), "main.go")
 		require.NoError(t, os.WriteFile(file, []byte(source), 0o600))
 		out, err := command(t, "", "go", "build", "-o", os.DevNull, file).CombinedOutput()
