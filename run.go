@@ -72,8 +72,8 @@ func (s *Service) Run(ctx context.Context, tasks ...func(context.Context) error)
 	return r.result()
 }
 
-// run is the state of the one call of [Service.Run]. Its methods are also in start.go, ready.go and
-// shutdown.go.
+// run is the state of the one call of [Service.Run]. Its main steps are [run.launch], [run.start] and
+// [run.shutDown].
 type run struct {
 	*Service
 	log *slog.Logger
@@ -131,7 +131,7 @@ func (s *Service) newRun(ctx context.Context) *run {
 }
 
 // launch starts all goroutines, and does not block. The servers run at once. Tasks, consumers and relays
-// first wait for the start of the service or of their schema (start.go).
+// first wait for the start of the service or of their schema (see [run.start]).
 func (r *run) launch(tasks []func(context.Context) error) {
 	for i := range r.cfg.Servers {
 		server := r.cfg.server(i)

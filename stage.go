@@ -10,7 +10,7 @@ import (
 )
 
 // stage is a set of goroutines that stop together, through one context. A [run] has four stages, and stops
-// them one after another (shutdown.go). Only the goroutine of Run spawns and awaits the members, so they
+// them one after another (see [run.shutDown]). Only the goroutine of Run spawns and awaits the members, so they
 // need no lock.
 type stage struct {
 	ctx     context.Context //nolint:containedctx // It is the life of the stage.

@@ -17,7 +17,7 @@ import (
 
 // consumer is the summary of one consumer, with its charts.
 type consumer struct {
-	clock // formats times for the templates; see format.go
+	clock // formats times for the templates
 	*health.Summary
 
 	// StormMinute is the start of the recent minute with the most duplicates.

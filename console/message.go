@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/audit"
 )
 
-// This file serves the page with the history of one id or key at all consumers. timeline.go turns its
+// This file serves the page with the history of one id or key at all consumers. [momentsOf] turns its
 // steps into rows, called moments, with one lane for each consumer.
 
 const (
@@ -39,7 +39,7 @@ type messageView struct {
 	Subject string // the id or key whose history is shown
 	History *history.History
 	Summary summary
-	Lanes   int // the number of columns in the timeline: see timeline.go
+	Lanes   int // the number of columns in the timeline: see [momentsOf]
 	Moments []*moment
 	Panels  []*letterPanel // the history's dead letters, with their buttons
 

@@ -25,7 +25,7 @@ const freshFor = 15 * time.Second
 
 // frame is the data that all pages share.
 type frame struct {
-	clock // formats times for the templates; see format.go
+	clock // formats times for the templates
 
 	// Site is [Config.Title].
 	Site string
@@ -48,7 +48,7 @@ type frame struct {
 
 	Access Access
 
-	// FormToken proves that a form comes from this console; see token.go.
+	// FormToken proves that a form comes from this console; see [Handler.issueToken].
 	FormToken string
 
 	// SignOut shows a button to sign out. It is set behind the password login of the command semel console,

@@ -24,7 +24,7 @@ type copies struct {
 	// locks, so that it waits for no handler.
 	handling, storing idLocks
 
-	// alone lets the messages with a recorded crash run one at a time: see crash.go. It uses only the zero
+	// alone lets the messages with a recorded crash run one at a time: see [suspicion]. It uses only the zero
 	// id.
 	alone idLocks
 

@@ -101,8 +101,9 @@ func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
 }
 
 // AdmitBuckets implements [buckets.Sink]. It checks that the database owns the source's share of a topic
-// (source.go). An outage does not keep the source from starting, because [losses.Tracker.Sync] repeats the
-// check before the first delivery. Shadow mode has no tracker, so there the outage is an error.
+// (see [Inbox.admitBuckets]). An outage does not keep the source from starting, because
+// [losses.Tracker.Sync] repeats the check before the first delivery. Shadow mode has no tracker, so there
+// the outage is an error.
 func (r *run) AdmitBuckets(ctx context.Context, configured buckets.Range) error {
 	err := r.in.admitBuckets(ctx, configured)
 	if errors.Is(err, ErrOutage) && !r.in.cfg.Shadow {

@@ -71,7 +71,7 @@ func (r *run) followsStored(ctx context.Context, m *inflight) bool {
 }
 
 // storeDelivered is [Inbox.Store] for the delivery of a source. Such a message may have crashed a process
-// (crash.go), and storeDelivered refuses it if the journal has a crash mark for it.
+// (see [suspicion]), and storeDelivered refuses it if the journal has a crash mark for it.
 func (m *inflight) storeDelivered(ctx context.Context) (handler.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.in.cfg.LockTimeout+m.in.cfg.StatementTimeout)
 	defer cancel()

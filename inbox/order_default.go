@@ -10,7 +10,7 @@ import (
 
 // If [Config.Ordering] is unset, a semel.Service chooses Strict where that is clearly right. Every other inbox
 // gets BestEffort. This file refuses that default where it would lose the order of the process's source.
-// A process without a source adopts the ordering of the consumer's other processes: see order_adopted.go.
+// A process without a source adopts the ordering of the consumer's other processes: see [orderAdopter].
 
 // withDefaultOrdering returns the Config with the process's own ordering, and reports whether that is a
 // default. Serial counts as the user's choice.

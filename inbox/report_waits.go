@@ -20,7 +20,7 @@ import (
 // This file tells operators why a message is not progressing although it has not failed.
 //
 // A stall is a retry that uses no attempt. It follows an error that looks like an outage although the
-// database is available, or a call that another process is making: see internal/policy/database.go.
+// database is available, or a call that another process is making: see [policy.Stalls].
 
 // countStall adds the message to the set of those that have stalled since the last handled one. Many stalled
 // messages point to a common fault, so each must count only once, under an id that its duplicates share.

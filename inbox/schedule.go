@@ -197,7 +197,7 @@ func unlessDue(err error) error {
 }
 
 // lock excludes other ticks and repairs until tx ends. It returns the database's time, and the id of the
-// latest clock or "". Each timer of a name has an id of its own: see timer_name.go.
+// latest clock or "". Each timer of a name has an id of its own: see [nextTimerID].
 func (s *scheduler) lock(ctx context.Context, tx pgx.Tx) (now time.Time, latest string, err error) {
 	if err := tx.QueryRow(ctx, s.timers.tables.sql("lock_clock"), s.lockName).Scan(pgscan.FiniteTime(&now)); err != nil {
 		return now, "", err

@@ -18,7 +18,7 @@ import (
 //
 //  1. Messages share one lane, a queue in the dispatcher, whatever their keys (this file).
 //  2. The policy lets a failed delivery wait in that lane, instead of storing it (policy.Situation.KeepsPlace).
-//  3. A lock keeps a stored message from running beside another process's handler (internal/attempt/serial.go).
+//  3. A lock keeps a stored message from running beside another process's handler (see [attempt.Config.Serial]).
 
 // These are the lanes of a serial consumer. Stored messages have their own, so that neither a backlog nor a
 // halted source holds them up. The numbers are even, so that they differ from the lanes of keys, which are

@@ -17,8 +17,8 @@ import (
 	"github.com/semel-go/semel/internal/redact"
 )
 
-// User code runs in another goroutine (goroutines.go), so that the engine, the inbox's own code, survives a
-// handler that panics or never returns. An error whose methods panic or loop is replaced (usercode_errors.go).
+// User code runs in another goroutine (see [goroutinePool]), so that the engine, the inbox's own code, survives a
+// handler that panics or never returns. An error whose methods panic or loop is replaced (see [safeToInspect]).
 //
 // The engine's goroutine waits for the result. If user code still runs WatchdogGrace after its context has
 // ended, the engine abandons it: the attempt fails, and the other goroutine exits whenever that code returns.

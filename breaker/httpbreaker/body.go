@@ -7,7 +7,7 @@ import (
 )
 
 // body is a response body. On EOF, an error or Close it finishes its exchange, which reports the
-// request's result to the breaker: see exchange.go.
+// request's result to the breaker: see [exchange.finish].
 type body struct {
 	io.ReadCloser
 	x *exchange

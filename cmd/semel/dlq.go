@@ -20,7 +20,7 @@ import (
 )
 
 // A dead letter, or "letter", is a message that could not be handled. It is stored with its reason, and stays
-// open until an operator replays or discards it. This file lists and shows letters; dlq_decide.go changes them.
+// open until an operator replays or discards it. This file lists and shows letters; [decideLetters] changes them.
 
 const dlqListNote = `The list is ordered by ID, so a dead letter keeps its position after a failed replay.`
 

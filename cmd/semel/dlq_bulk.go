@@ -20,7 +20,7 @@ import (
 )
 
 // This file replays or discards the dead letters that flags select, such as -group. A job of package dlqjobs
-// does that work. Letters that are named by their ids need no job; see dlq_decide.go.
+// does that work. Letters that are named by their ids need no job; see [decideLetters].
 
 // bulkExamined is the maximum number of rows that a preview in text reads. A preview in JSON lists all ids.
 const bulkExamined = 10 * bulkPage
@@ -72,7 +72,7 @@ func checkBulk(ctx context.Context, c *invocation, b *bulk) (err error) {
 }
 
 // decideChosen runs a job on the dead letters that match the filter at the start.
-// A job stores that list and its progress, so that it can be stopped and continued; see dlq_jobs.go.
+// A job stores that list and its progress, so that it can be stopped and continued; see [dlqResume].
 func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 	return withLetters(ctx, c, func(conn *pgx.Conn, letters dlqstore.Store) error {
 		if b.filter.Consumer != "" {

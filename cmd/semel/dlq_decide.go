@@ -25,7 +25,7 @@ import (
 )
 
 // This file has semel dlq replay, discard and assign. decideLetters changes the dead letters that are named
-// by their ids, one by one. For letters that flags select, decideChosen in dlq_bulk.go starts a job.
+// by their ids, one by one. For letters that flags select, [decideChosen] starts a job.
 
 func dlqReplay(c *invocation) runFunc {
 	c.takesArguments()

@@ -18,7 +18,7 @@ import (
 
 // inboxRunNow ends the delay of stored messages or timers, so that a consumer may handle them at once. A
 // message is named by its id, by its seq (its sequence number in the inbox), or by its group; see
-// inbox_groups.go.
+// [inboxGroups].
 func inboxRunNow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()

@@ -48,8 +48,8 @@ func (f *httpFlags) given() bool { return *f != httpFlags{} }
 // httpTarget returns the target that posts events to an HTTP endpoint. It sets cfg.AttemptTimeout if that is 0.
 //
 // Three time limits nest. A request may take four fifths of an attempt to publish, so that a slow request is
-// reported as a request timeout. An attempt may take half of the relay's lease (see relay.go). So a request
-// may take two fifths of the lease.
+// reported as a request timeout. An attempt may take half of the relay's lease (see [checkRelayTimes]). So
+// a request may take two fifths of the lease.
 func httpTarget(c *invocation, f *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
 	endpoint, from := input.Address("http", f.url, webhookVariable)
 	secrets := strings.Fields(os.Getenv(webhookSecretVariable))

@@ -148,7 +148,7 @@ func headline(o *health.Overview, problems []health.Problem) string {
 	return "no action required"
 }
 
-// printCauses prints the groups of open dead letters; see dlq_groups.go.
+// printCauses prints the groups of open dead letters; see [dlqGroups].
 func printCauses(w io.Writer, o *health.Overview) error {
 	if len(o.Causes.List) == 0 {
 		return nil

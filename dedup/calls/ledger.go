@@ -105,7 +105,7 @@ type Ledger struct {
 
 	stepsWithoutKey stepSet
 
-	// limits remembers the rate limits that have held calls back: see ratelimit.go.
+	// limits remembers the rate limits that have held calls back.
 	limits knownLimits
 
 	// starts limits how many calls run their first statement at the same time. Hundreds of workers would

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
-// This file ends a try, which is one invocation of [Ledger.Do]: see do.go. A try holds a lease on the
+// This file ends a [try], which is one invocation of [Ledger.Do]. A try holds a lease on the
 // call's row, which keeps other workers from making the same call. Writing the outcome releases that
 // lease. If t.held is still set afterwards, [Ledger.releaseIfHeld] releases it.
 

@@ -49,7 +49,7 @@ type try struct {
 	// stored is the recorded result. It is used if the try did not get the lease.
 	stored stored
 
-	// lastError is the error of the last request, unless the outcome contains it already: see lasterror.go.
+	// lastError is the error of the last request, unless the outcome contains it already: see [outcome.withLastError].
 	lastError string
 
 	// notDone reports that [Options.WasItDone] answered No in this try.
@@ -130,7 +130,7 @@ func (t *try) row() rowState {
 		s.deadline = t.before.deadline
 	}
 	if t.outcome.state != callstore.Failed && t.lackedKey() {
-		s.sentFirst = pgtype.Timestamptz{} // forbids a repeat: see missingkey.go
+		s.sentFirst = pgtype.Timestamptz{} // forbids a repeat: see [try.lackedKey]
 	}
 	return s
 }

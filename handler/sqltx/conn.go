@@ -11,8 +11,8 @@ import (
 )
 
 // database/sql makes a *sql.Tx only from a driver. So this package has a small driver, whose only
-// connection passes all statements to the open pgx transaction of the inbox's engine. The function run in
-// func.go sets that up for each call of a handler.
+// connection passes all statements to the open pgx transaction of the inbox's engine. The function [run]
+// sets that up for each call of a handler.
 
 // conn is the driver's connection and transaction for one call of a handler.
 // All statements go through tx, never tx.Conn(), so that the engine sees their failures.

@@ -49,7 +49,7 @@ func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.M
 	})
 }
 
-// run presents tx as a *sql.Tx, through the driver in conn.go, and calls work with it. Afterwards that
+// run presents tx as a *sql.Tx, through the driver of [conn], and calls work with it. Afterwards that
 // *sql.Tx can no longer reach tx.
 func run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) (err error) {
 	c := &conn{tx: tx, handlerCtx: ctx}

@@ -24,8 +24,8 @@ import (
 const consumer = "inboxtest"
 
 // scenario runs the handler behind a real inbox, in one copy of the database. [check.inCopy] creates one for
-// each scenario of [Check]. This file has the steps that the scenarios share. The scenarios themselves are in
-// sequential.go, concurrent.go and batched.go.
+// each scenario of [Check]. This file has the steps that the scenarios share. The scenarios themselves are
+// further methods, such as [scenario.rolledBack], [scenario.concurrent] and [scenario.batched].
 type scenario struct {
 	*check
 	handler handler.Func

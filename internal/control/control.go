@@ -71,7 +71,7 @@ type Inbox struct {
 	// running handlers may finish after their run's context has ended.
 	EndDrain func()
 
-	// AskRetention tells the inbox how long a webhook's provider may resend a message: see retention.go.
+	// AskRetention tells the inbox how long a webhook's provider may resend a message.
 	// It does no I/O.
 	AskRetention func(time.Duration)
 

@@ -14,7 +14,7 @@ import "sync/atomic"
 // The session therefore notes which transactions were open when it received a position, and
 // confirms that position only after they have ended. An open transaction retains its WAL anyway.
 // Without synchronous standbys no commit waits, so the position is safe after the next probe. A probe is
-// the session's periodic query of the server, see watch.go.
+// the session's periodic query of the server, see [session.probe].
 type confirmable struct {
 	// position may be confirmed. Only this field is safe for concurrent use.
 	position atomic.Uint64

@@ -12,7 +12,8 @@ import (
 )
 
 // confirmEvery is how often a session confirms its position in PostgreSQL's log, and asks for the server's
-// position. It must be well below probeEvery, the interval at which watch.go checks whether the session lags.
+// position. It must be well below probeEvery, the interval at which [session.watch] checks whether the
+// session lags.
 const confirmEvery = 100 * time.Millisecond
 
 // receive reads the replication stream until ctx ends or the connection fails. Its decoder passes the

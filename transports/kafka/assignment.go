@@ -21,9 +21,9 @@ import (
 // settles a delivery when its outcome is committed, or returns it for redelivery. Other files define
 // these terms:
 //
-//   - The window limits the records that are fetched but not committed (member.go).
+//   - The window limits the records that are fetched but not committed (see [member]).
 //   - The owner state, in a commit's metadata, tells the next owner whether records may be in flight.
-//   - Suspects are the records that a crashed owner may have been handling (suspect.go).
+//   - Suspects are the records that a crashed owner may have been handling (see [suspectRange]).
 
 // Bounds of the delay before a returned or refused record is redelivered.
 const (
@@ -96,7 +96,7 @@ type assignment struct {
 	returning bool
 
 	// fetchPaused is set while the partition is not fetched, because its window is full or it waits for a
-	// restart (restart.go).
+	// restart (see [assignment.interrupt]).
 	fetchPaused bool
 
 	ended bool
@@ -252,7 +252,7 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 		a.member.offsetWriter.writeSoon()
 	}
 	a.topicID = id
-	a.written.landmarks.offer(f.Records[0]) // its hash may later reveal a recreated topic: see landmark.go
+	a.written.landmarks.offer(f.Records[0]) // its hash may later reveal a recreated topic: see [landmarks]
 	a.suspects.logEnds(f.HighWatermark)     // a crashed owner cannot have had records beyond the log's end
 	for i, r := range f.Records {
 		if foreign != nil && foreign[i] {
@@ -313,7 +313,7 @@ func (a *assignment) end() {
 	if !a.ended {
 		a.close()
 	}
-	a.written.interrupted = false // cancels a pending restart: see restart.go
+	a.written.interrupted = false // cancels a pending restart: see [assignment.interrupt]
 	a.resumeFetching()            // the client would keep the pause for the next assignment
 }
 

@@ -67,8 +67,8 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	return backlog, nil
 }
 
-// listOffsets returns the offset at timestamp for each key of partitions. Unlike the function listOffsets in
-// position.go, it sets no isolation level, so the end of a log includes the records of open transactions.
+// listOffsets returns the offset at timestamp for each key of partitions. Unlike the function
+// [listOffsets], it sets no isolation level, so the end of a log includes the records of open transactions.
 func (m *member) listOffsets(ctx context.Context, partitions map[partition]int64, timestamp int64) (map[partition]int64, error) {
 	byTopic := make(map[string][]kmsg.ListOffsetsRequestTopicPartition)
 	for p := range partitions {

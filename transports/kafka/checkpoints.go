@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// The source stores each partition's offset in a row of the table partition_offsets (see offset_writer.go). A
+// The source stores each partition's offset in a row of the table partition_offsets (see [offsetWriter]). A
 // failover or a restore can set that row back, and only a copy outside the database can reveal this.
 // This file keeps that copy, the checkpoint, in Kafka.
 

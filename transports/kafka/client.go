@@ -14,7 +14,7 @@ const (
 	connectTimeout = 10 * time.Second
 
 	// requestTimeout is the time that the client adds to a request's own timeout. It also bounds the
-	// requests for checkpoints (checkpoints.go), and those that detect a recreated topic (landmark.go).
+	// requests for [checkpoints], and those that detect a recreated topic (see [landmarks]).
 	requestTimeout = 10 * time.Second
 
 	// fetchBytes limits one fetch from one broker.

@@ -180,7 +180,7 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 	return refused == nil
 }
 
-// setMetadata writes the owner state (running or drained, see suspect.go) and the consumer's name into
+// setMetadata writes the owner state (running or drained, see [suspectRange]) and the consumer's name into
 // req.
 func setMetadata(req *kmsg.OffsetCommitRequest, points map[partition]commitPoint, consumer string) {
 	for i := range req.Topics {

@@ -7,7 +7,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file finds the records that Kafka has deleted before they were fetched. The offset writer (offset_writer.go)
+// This file finds the records that Kafka has deleted before they were fetched. The [offsetWriter]
 // stores each partition's offset in the consumer's database. It reports deleted records in the transaction
 // that moves the stored offset past them, and so before the commit to Kafka passes them. If the consumer
 // stores no offsets, the offset writer is off, and this file notes nothing.

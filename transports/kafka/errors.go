@@ -33,7 +33,7 @@ var fatal = [...]struct {
 }
 
 // classify reports whether err is fatal and, if so, returns the advice for it. If a login has succeeded
-// before, a refused one is fatal only once the refusals last: see login.go.
+// before, a refused one is fatal only once the refusals last: see [logins].
 func (m *member) classify(err error) (todo string, isFatal bool) {
 	if errors.Is(err, kerr.SaslAuthenticationFailed) && !m.logins.refused() {
 		return "", false

@@ -15,18 +15,18 @@ import (
 )
 
 // This file runs one member of a consumer group. A record passes four of its goroutines. The poll loop
-// fetches it (poll.go), and the assignment of its partition delivers it (assignment.go). Once the sink
-// has settled the record, the offset writer writes its offset to the database. The committer then
-// commits that offset to Kafka (commit.go).
-//
-// The sink is the receiver of the deliveries, usually an inbox. It settles a record once that record may be
-// acknowledged. An assignment is one period in which this member owns a partition.
+// fetches it in [member.poll], and the [assignment] of its partition delivers it. Once the sink
+// has settled the record, the [offsetWriter] writes its offset to the database. The [committer] then
+// commits that offset to Kafka.
 
 // shutdownTimeout bounds the last write of offsets to the database, the last commit and leaving the
 // group, each separately. An unavailable broker or database must not block shutdown.
 const shutdownTimeout = 5 * time.Second
 
 // member holds the client and the assignments of one Run.
+//
+// The sink is the receiver of the deliveries, usually an inbox. It settles a record once that record may be
+// acknowledged. An assignment is one period in which this member owns a partition.
 type member struct {
 	source *Source
 	sink   handler.Sink
@@ -45,7 +45,7 @@ type member struct {
 	// consumer is empty unless the sink is or wraps a [handler.NamedSink].
 	consumer string
 
-	// startRule says where a partition without a commit starts: see position.go.
+	// startRule says where a partition without a commit starts.
 	startRule startRule
 
 	// partitionCounts holds the highest number of partitions seen for each topic. Only [member.watch],
@@ -56,7 +56,7 @@ type member struct {
 	// The pointer itself is nil before the first check.
 	down atomic.Pointer[error]
 
-	// steps holds the failures that may keep the member from reading: see unread.go.
+	// steps holds the failures that may keep the member from reading: see [member.checkReading].
 	steps steps
 
 	// throttle tells the checks of watch whether a quota explains their timeout.

@@ -14,7 +14,7 @@ import (
 )
 
 // This file notices commits that the sink's database has lost (ADR 20). The terms sink, settled and
-// assignment are defined in member.go.
+// assignment are defined at [member].
 //
 // The offset writer writes each settled offset to the partition's row in the table partition_offsets. If
 // the row survives a failover, so do the effects of all earlier records. The writer then copies the offset
@@ -76,7 +76,7 @@ type writtenOffset struct {
 	// deleted holds the offsets that Kafka has deleted unread, until the database has recorded them.
 	deleted deletions
 
-	// landmarks and evidence tell a recreated topic from one that only has a new id: see landmark.go.
+	// landmarks and evidence tell a recreated topic from one that only has a new id: see [examine].
 	landmarks landmarks
 	evidence  lostcommits.Evidence
 

@@ -125,8 +125,8 @@ func (s *pollSync) wait() {
 }
 
 // without runs f between two polls, and never concurrently with another call of without. A poll or a
-// restart (restart.go) can replace the assignment of a partition. So a rebalance ends its assignments
-// inside f. Otherwise it could end the old assignment and miss the new one.
+// restart (see [assignment.interrupt]) can replace the assignment of a partition. So a rebalance ends its
+// assignments inside f. Otherwise it could end the old assignment and miss the new one.
 func (s *pollSync) without(f func()) {
 	s.gate.Lock()
 	defer s.gate.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 )
 
-// This file starts and ends the assignments (assignment.go) when the group rebalances. The methods assigned,
+// This file starts and ends each [assignment] when the group rebalances. The methods assigned,
 // offsetsFetched, revoked and lost are callbacks of the client, which calls them sequentially. Heartbeats and
 // polls continue meanwhile.
 
@@ -30,7 +30,7 @@ func (m *member) assigned(ctx context.Context, partitions map[string][]int32) {
 	}
 }
 
-// offsetsFetched records the committed offsets and owner states (see suspect.go) of the new
+// offsetsFetched records the committed offsets and owner states (see [suspectRange]) of the new
 // partitions. The offset reveals records that were deleted unread. The state reveals a crash of the
 // previous owner. The client fetches these partitions only after offsetsFetched returns.
 func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kmsg.OffsetFetchResponse) error {
@@ -55,8 +55,8 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 		}
 	}
 
-	// A new assignment delivers only after it was checked for commits that the database has lost (offset_writer.go).
-	// Ask for that check now, so that the assignment does not wait for the regular one.
+	// A new assignment delivers only after it was checked for commits that the database has lost (see
+	// [offsetWriter]). Ask for that check now, so that the assignment does not wait for the regular one.
 	m.offsetWriter.writeSoon()
 	if suspected > 0 {
 		m.report.logger.InfoContext(ctx, "previous owner did not drain partitions; marking records as redelivered",
@@ -93,7 +93,7 @@ func (m *member) revoked(partitions map[string][]int32) {
 			slog.Int("partitions", abandoned), slog.Duration("drain_timeout", m.drain))
 	}
 
-	// The offsets are written to the sink's database before they are committed (see offset_writer.go). That write
+	// The offsets are written to the sink's database before they are committed (see [offsetWriter]). That write
 	// gets at most half of the time, so that the commit can follow even if the database is unavailable.
 	if len(ended) > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), m.revokeCommit)

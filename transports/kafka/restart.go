@@ -87,7 +87,7 @@ func (a *assignment) continueFrom(old *assignment) {
 	a.tracker.next, a.written.offset, a.written.known = offset, offset, known
 	a.written.inheritedID = topicID
 
-	// Suspects are the records that an earlier owner may have been handling when it crashed: see suspect.go.
+	// Suspects are the records that an earlier owner may have been handling when it crashed: see [suspectRange].
 	// If some of them are at offset or after it, the new assignment must treat its first records as suspects too.
 	if hasSuspects {
 		a.suspects = suspect(a.member.maxSuspects())

@@ -66,7 +66,7 @@ type commitPoint struct {
 	// passed counts the entries before offset. The commit frees their room in the window.
 	passed amount
 
-	// owner is the state for the commit's metadata, ownerRunning or ownerDrained: see suspect.go.
+	// owner is the state for the commit's metadata, ownerRunning or ownerDrained: see [suspectRange].
 	owner string
 }
 

@@ -15,8 +15,9 @@ import (
 // silence, and a partition that it cannot read looks like an idle one.
 //
 // Reading takes seven steps: the member passes its startup checks, joins its group, finds the start of new
-// partitions, loads the marks (checkpoints.go), reaches the partition's leader, fetches, and commits. The rule is
-// the same for each step: the member cannot read if the step's last try has failed, and it depends on that step now.
+// partitions, loads the marks (see [checkpoints]), reaches the partition's leader, fetches, and commits.
+// The rule is the same for each step: the member cannot read if the step's last try has failed, and it
+// depends on that step now.
 
 // steps holds the last results of the steps that all partitions share. It is safe for concurrent use.
 type steps struct {

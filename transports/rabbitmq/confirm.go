@@ -16,7 +16,7 @@ import (
 
 // This file is the publishing goroutine. It sends messages on one shared channel, and passes each
 // confirm or return of the broker to the waiting call of Publish. A message that may make the broker
-// close that channel is sent alone: see isolate.go.
+// close that channel is sent alone: see [isolation].
 
 // otherProperties is the frame space reserved for properties other than
 // headers: seven short strings and some numbers.
@@ -124,7 +124,7 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 			}
 		}
 		if closing == nil && len(w.pending)+len(w.alone) == 0 {
-			w.flight.wait(time.Now().Add(p.config.RequestTimeout)) // for messages on channels of their own: see silent.go
+			w.flight.wait(time.Now().Add(p.config.RequestTimeout)) // for messages on channels of their own: see [silentRoutes]
 			return nil
 		}
 

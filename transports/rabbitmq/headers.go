@@ -12,12 +12,12 @@ import (
 )
 
 // tableHeaders converts an AMQP header table to Semel's headers. It sorts them by name, because a table has
-// no order of its own. Each header has the text form of its value, and its AMQP type as its tag (value.go).
+// no order of its own. Each header has the text form of its value, and its AMQP type as its tag (see [valueText]).
 //
 // A table cannot hold a name twice. An array of two or more plain values is
 // therefore read as a repeated header, and a repeated header is sent as an
 // array. Other arrays, and tables, are JSON text. If JSON would lose the AMQP type
-// of a value inside them, a further header records those types: see nestedtypes.go.
+// of a value inside them, a further header records those types: see [withNestedTypes].
 func tableHeaders(table amqp.Table) handler.Headers {
 	if len(table) == 0 {
 		return nil

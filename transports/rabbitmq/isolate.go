@@ -52,7 +52,7 @@ func (p *Publisher) publish(ctx context.Context, conn *connection, setHealthy fu
 
 // accept sends an offered message, or queues it to be sent alone.
 func (w *window) accept(out *outgoing) error {
-	if out.isTrial { // it tests a route whose confirms were overdue, on a channel of its own: see silent.go
+	if out.isTrial { // it tests a route whose confirms were overdue, on a channel of its own: see [silentRoutes]
 		w.startTrial(out)
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // An AMQP header can hold a table or an array, but a header of a Semel message holds only bytes. This file
-// converts such values to JSON and back. nestedtypes.go keeps the AMQP types that JSON loses.
+// converts such values to JSON and back. [withNestedTypes] keeps the AMQP types that JSON loses.
 
 // jsonText encodes a table or array, such as x-death, as readable JSON. Bytes
 // and invalid UTF-8 become base64, timestamps become RFC 3339 text, and

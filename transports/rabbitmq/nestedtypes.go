@@ -12,10 +12,10 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// The source converts a header that holds a table or an array to JSON (nested.go). JSON loses the AMQP types
+// The source converts a header that holds a table or an array to JSON (see [jsonText]). JSON loses the AMQP types
 // of the leaves, which are the single values inside. This file records those types in a further header, so
 // that a publisher can restore them if the message is forwarded. A tag is one letter that names an AMQP type
-// (value.go).
+// (see [valueText]).
 
 // headerNestedTypes is that further header. It is a JSON object that maps a header's name to a string with
 // one tag for each leaf. The publisher applies it and does not send it.

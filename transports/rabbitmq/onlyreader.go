@@ -8,7 +8,7 @@ import (
 
 // A queue that allows several active consumers promises no order. But if the source is its only reader, the
 // broker keeps the order as long as the source gives unfinished messages back in the right way. This file
-// chooses that way for a pause or a shutdown. The loops in consumer.go call its functions.
+// chooses that way for a pause or a shutdown. The loops of [consumer.consume] call its functions.
 //
 // A classic queue puts each returned message back in its place. So all messages must have
 // returned before the source consumes again.

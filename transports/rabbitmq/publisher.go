@@ -39,7 +39,7 @@ type Publisher struct {
 	lateAnswers relayhint.Unconfirmed // the messages that were unconfirmed when their call ended
 	silent      silentRoutes          // the exchanges and routing keys whose confirms were overdue
 
-	// offers passes messages to the publishing goroutine (confirm.go). It is unbuffered, so a
+	// offers passes messages to the publishing goroutine (see [Publisher.run]). It is unbuffered, so a
 	// cancelled offer is known to be unsent.
 	offers chan *outgoing
 
@@ -78,7 +78,7 @@ type outgoing struct {
 	isolated bool
 
 	// isTrial is set if the message tests an exchange and routing key whose confirms were overdue: see
-	// silent.go.
+	// [silentRoutes].
 	isTrial bool
 
 	// result is buffered, because the caller may have stopped waiting.
@@ -227,7 +227,7 @@ func (p *Publisher) send(ctx context.Context, msg *handler.Message) (*outgoing, 
 }
 
 // offer returns nil once the publishing goroutine has the message. While another message tests the
-// same route (a trial, see silent.go), out waits for the result, and fails if that takes too long.
+// same route (a trial, see [silentRoutes]), out waits for the result, and fails if that takes too long.
 func (p *Publisher) offer(ctx context.Context, out *outgoing) (err error) {
 	p.start.Do(p.run)
 	for err == nil {

@@ -36,7 +36,7 @@ type run struct {
 	helping sync.WaitGroup
 
 	// failed holds the receives whose answer may have been lost. Each has an id, and a repeat under that id
-	// gets the same messages from SQS: see attempt.go.
+	// gets the same messages from SQS: see [attempt].
 	failed unansweredReceives
 }
 

@@ -15,7 +15,7 @@ import (
 var errTestOver = errors.New("the test is over")
 
 // member is a running source of the consumer group, with the [Sink] that receives its deliveries. The checks
-// in the files *_rules.go start one with [bundle.join], and drive it with the methods below.
+// of the suite start one with [bundle.join], and drive it with the methods below.
 type member struct {
 	Member
 	sink     *Sink

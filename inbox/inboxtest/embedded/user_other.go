@@ -8,7 +8,7 @@ import (
 	"os/exec"
 )
 
-// These stubs of the functions in user_unix.go let the package compile on other systems, such as Windows.
+// These stubs of the functions for Unix let the package compile on other systems, such as Windows.
 // No server starts there, so tests need DATABASE_URL.
 
 func asServerUser(*exec.Cmd) {}

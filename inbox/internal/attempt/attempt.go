@@ -15,12 +15,12 @@ import (
 )
 
 // This file has the steps of an attempt that runs a handler. [transaction.handle] shows their order. Each
-// step returns the zero result to continue, and any other result ends the attempt. A part is the state of
-// one message in the transaction, see transaction.go.
+// step returns the zero result to continue, and any other result ends the attempt. A [part] is the state of
+// one message in the transaction.
 
 // Run makes one attempt and sets results[i] for items[i].
 //
-// Several items are a batch, see batch.go. Each of them must have a Context and the plan
+// Several items are a [batch]. Each of them must have a Context and the plan
 // [result.Handle]. They must differ in id and key, and either all or none must be stored. If one fails,
 // all get [result.Undone].
 func (r *Runner) Run(ctx context.Context, items []*Item, results []result.Result) {
@@ -31,7 +31,7 @@ func (r *Runner) Run(ctx context.Context, items []*Item, results []result.Result
 	for i, it := range items {
 		results[i].Server = it.server
 		if results[i].Kind == result.Rejected && errors.Is(results[i].Err, errRepeatedID) {
-			it.separate() // its dead letter needs an id of its own, see repeated.go
+			it.separate() // its dead letter needs an id of its own
 		}
 	}
 }
@@ -84,11 +84,11 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 }
 
 // prepare does the work that precedes BEGIN. It checks whether an earlier handler has committed the claim
-// itself (sametx.go), and records the new id of a replay (newid.go). Then it runs Config.Prepare, unless
-// a read shows that the handler will not run, as for a duplicate.
+// itself (see [Runner.resolveClaim]), and records the new id of a replay (see [NewID]). Then it runs
+// Config.Prepare, unless a read shows that the handler will not run, as for a duplicate.
 //
-// The attempt of a [handler.Prepared] has two transactions, called passes (prepared.go). The second pass
-// repeats none of this work.
+// The attempt of a [handler.Prepared] has two transactions, called passes (see [Runner.handleAlone]). The
+// second pass repeats none of this work.
 func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 	if p.secondPass {
 		return result.Result{}
@@ -181,7 +181,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	return res
 }
 
-// call runs user code with view, the wrapper of the transaction that user code gets (see handlertx.go).
+// call runs user code with view, the wrapper of the transaction that user code gets.
 func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *handlerTx) result.Result {
 	own, msg := handler.WithCause(&p.txEnd, &p.cause), p.ownMessage()
 	view.closed, view.pass.PostponesCalls = tx.runner.closedTx, tx.isBatch()
@@ -200,7 +200,7 @@ func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *
 }
 
 // afterCall verifies that user code has left the transaction intact. It returns Unprepared if the handler
-// has asked for a step outside the transaction, see prepared.go.
+// has asked for a step outside the transaction, see [Runner.handleAlone].
 func (tx *transaction) afterCall(ctx context.Context, p *part, view *handlerTx, res result.Result) result.Result {
 	view.seal() // an abandoned handler has not done that
 	if !res.Stops() {

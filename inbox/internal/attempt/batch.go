@@ -186,7 +186,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		return nil
 	})
 
-	// keys and seqs collect the messages that must not overtake a backlog, see backlog.go.
+	// keys and seqs collect the messages that must not overtake a backlog, see [Item.checksBacklog].
 	var unordered []*part
 	var keys, seqs []int64
 	for i := range tx.parts {

@@ -26,7 +26,7 @@ type handlerTx struct {
 	// returned, [handlerTx.LargeObjects] uses it instead of Tx, because that method cannot return an error.
 	closed pgx.Tx
 
-	// collections points to the batch's postponed work (see collect.go). It is nil outside a batch, and in a
+	// collections points to the batch's postponed work (see [collection]). It is nil outside a batch, and in a
 	// savepoint.
 	collections *[]*collection
 
@@ -35,7 +35,7 @@ type handlerTx struct {
 	key    []byte
 	forKey bool
 
-	// collected reports that a postponed function uses this transaction. See collect.go.
+	// collected reports that a postponed function uses this transaction. See [collection].
 	collected bool
 }
 

@@ -33,7 +33,7 @@ type Item struct {
 	Ordered bool
 
 	// FollowsBacklog reports that an unordered message must wait if an earlier message of its key is in a backlog.
-	// See backlog.go.
+	// See [Item.checksBacklog].
 	FollowsBacklog bool
 
 	// OnlyOn, if set, is the server for which the message was read. Another server may lack
@@ -50,7 +50,7 @@ type Item struct {
 	// The engine writes this group on arrival, and again later.
 
 	// Identity is set before the first attempt, and is replaced in shadow mode or if the id is unusable. The
-	// runner may replace it too: see position.go and repeated.go.
+	// runner may replace it too: see [Runner.checkPosition] and [Identity.separate].
 	Identity
 
 	// SentAt is the message's time at the broker. If the message is so old that a purge may have deleted its
@@ -88,7 +88,7 @@ type Item struct {
 	txUse   TxUse
 
 	// reachedRoute reports that an attempt in this process has reached a route of a Mux, and failuresAtRoute
-	// counts the attempts that had failed before that one. See routed.go.
+	// counts the attempts that had failed before that one. See [Item.isRouted].
 	reachedRoute    bool
 	failuresAtRoute int
 
@@ -111,11 +111,11 @@ type Identity struct {
 	Text        pgtype.Text // Text is the readable id in the record. It may be NULL.
 	Fingerprint pgtype.Int8
 
-	// Variant, if set, comes from [handler.Message.Variant] or from a repeated id header (see repeated.go).
-	// The fingerprints of different variants are not compared.
+	// Variant, if set, comes from [handler.Message.Variant] or from a repeated id header (see
+	// [Identity.NoteRepeated]). The fingerprints of different variants are not compared.
 	Variant pgtype.Text
 
-	// Alias is a second id of the message, or empty. See alias.go.
+	// Alias is a second id of the message, or empty. See [aliasRecord].
 	Alias string
 
 	// IgnoresLinks makes the message run even if a record under one of its other ids, such as Alias, shows
@@ -123,11 +123,12 @@ type Identity struct {
 	IgnoresLinks bool
 
 	// FormerID, if set, is another id under which this very message may have become a dead letter. That
-	// happens for a repeated header (see repeated.go), and for a CloudEvent that was stored in its envelope.
+	// happens for a repeated header (see [Identity.NoteRepeated]), and for a CloudEvent that was stored in
+	// its envelope.
 	FormerID dedup.ID
 
 	// ByPosition, if set, is the identity that this very delivery has by its position. An old record may have it.
-	// See position.go.
+	// See [Runner.checkPosition].
 	ByPosition *Identity
 
 	// ReusedID is the id under which the message arrived, if another message owns that id. For example,

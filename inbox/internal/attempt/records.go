@@ -24,7 +24,7 @@ type Records struct {
 }
 
 // ReadRecords reads the records of ids in one round trip, without a transaction. Then it waits once
-// until the standby has them all, see standby.go. StatementTimeout bounds each of the two steps.
+// until the standby has them all, see [Runner.Confirm]. StatementTimeout bounds each of the two steps.
 func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, error) {
 	records := Records{byIndex: make([]dedup.Seen, len(ids))}
 	b := &pgx.Batch{}
@@ -54,7 +54,7 @@ func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, e
 // proves the item a duplicate. In all other cases it returns the zero result, and the claim decides.
 func (rs *Records) Duplicate(index int, it *Item) result.Result {
 	// An item is bound if it may take effect only on one database server, it.OnlyOn, because after a failover
-	// another server may lack earlier commits (see unchecked.go). It then trusts no record of another server.
+	// another server may lack earlier commits (see [Item.isBound]). It then trusts no record of another server.
 	if rs.byIndex == nil || !rs.byIndex[index].Found || it.isBound() && !rs.server.Is(it.OnlyOn) {
 		return result.Result{}
 	}

@@ -37,7 +37,7 @@ type Runner struct {
 	claims   dedupstore.Store // claims has the statements on processed_messages.
 	letters  dlqstore.Store
 	rows     *stored.Table    // rows has the statements on inbox_messages.
-	barrier  *durable.Barrier // barrier waits for a synchronous standby, see standby.go.
+	barrier  *durable.Barrier // barrier waits for a synchronous standby, see [Runner.Confirm].
 
 	limits dedupstore.Limits // limits are the timeouts that a claim sets for locks and for an idle transaction.
 	serial *serialLock       // serial is nil unless Config.Serial is set.
@@ -62,7 +62,7 @@ type Runner struct {
 	swapsSettings atomic.Bool
 
 	room      room      // room caches whether the inbox is full.
-	stepTypes stepTypes // stepTypes has the message types that need two passes, see prepared.go.
+	stepTypes stepTypes // stepTypes has the message types that need two passes, see [Runner.handleAlone].
 	permits   permits   // permits limits the handlers' concurrent transactions.
 }
 

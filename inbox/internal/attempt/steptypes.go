@@ -11,7 +11,7 @@ import (
 const maxStepTypes = 1000
 
 // stepTypes holds the message types whose handlers have asked for a step: work that must run outside the
-// transaction, see prepared.go. It is safe for concurrent use.
+// transaction, see [Runner.handleAlone]. It is safe for concurrent use.
 type stepTypes struct {
 	// asked has all of them. The engine keeps them out of batches, because each would roll its batch back.
 	asked *typeSet

@@ -34,7 +34,7 @@ func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 }
 
 // followPlanIn does the planned work in tx. A message may have aliases: other ids under which it may be on
-// record (see alias.go). They are checked after the claim is written, and can then stop the attempt. So such
+// record (see [aliasRecord]). They are checked after the claim is written, and can then stop the attempt. So such
 // a message gets a savepoint, whose rollback undoes that claim.
 func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	if it.Plan.FollowUp != 0 {

@@ -30,8 +30,8 @@ type transaction struct {
 	// socket belongs to conn. It carries the deadlines, and is safe to close beside a stuck handler.
 	socket net.Conn
 
-	// hasPermit reports that the transaction holds one of the runner's permits, which limit how many handlers
-	// have a transaction at the same time. See permits.go.
+	// hasPermit reports that the transaction holds one of the runner's [permits], which limit how many
+	// handlers have a transaction at the same time.
 	hasPermit bool
 
 	// parts has one element for each item. For a single item it points to single, which
@@ -44,7 +44,7 @@ type transaction struct {
 
 	// The claim marks its transaction by turning on a PostgreSQL setting, markerSetting, until that transaction
 	// ends. trustsMarker reports that the setting was off before the claim. Only then does the value "on" prove
-	// that the claim's transaction is still open. See sametx.go.
+	// that the claim's transaction is still open. See [markerSetting].
 	trustsMarker bool
 }
 
@@ -70,7 +70,7 @@ type part struct {
 	own handler.Message
 
 	// secondPass reports that the attempt's first transaction has reached a [handler.Prepared].
-	// prepared is set after Config.Prepare, for such a second pass. See prepared.go.
+	// prepared is set after Config.Prepare, for such a second pass. See [Runner.handleAlone].
 	secondPass bool
 	prepared   *afterPrepare
 

@@ -25,18 +25,18 @@ var errBusy = errors.New("conn busy: close the rows of the previous query first,
 type txState struct {
 	// causes has the [handler.Cause] of each message that the handler runs for. Usually there is one. But
 	// handler.Batch and handler.Queued postpone the work of several messages to one function at the end of
-	// the batch: see collect.go.
+	// the batch: see [collection].
 	causes []*handler.Cause
 
 	// pass is the handler's context. Through it, a handler.Prepared asks the engine to run its prepare step,
-	// such as a call to a provider, outside the transaction: see prepared.go. It has its own lock.
+	// such as a call to a provider, outside the transaction: see [Runner.handleAlone]. It has its own lock.
 	pass twopass.Pass
 
 	// batched reports that other handlers share the transaction, and inherited that an
 	// earlier one has executed SAVEPOINT.
 	batched, inherited bool
 
-	// routed reports that the message had reached a route of its own before this attempt, see routed.go.
+	// routed reports that the message had reached a route of its own before this attempt, see [Item.isRouted].
 	routed bool
 
 	// mu guards the fields below. They never change once returned is set, so the engine
@@ -53,7 +53,7 @@ type txState struct {
 	used bool
 
 	// usedByHandler reports any use of the transaction, except by a version guard: middleware that skips
-	// outdated messages. guardIsNext reports that the next statement is such a guard's. See txuse.go.
+	// outdated messages. guardIsNext reports that the next statement is such a guard's. See [TxUse].
 	usedByHandler, guardIsNext bool
 
 	// unsent is the error of the first statement that failed in the client.

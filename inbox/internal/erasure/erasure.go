@@ -21,7 +21,8 @@ import (
 )
 
 // This file searches the tables for one person's data, and blanks the rows that it finds: it removes their
-// content. It does so only for free rows, which are finished (no longer needed) and not locked. See doc.go.
+// content. It does so only for free rows, which are finished (no longer needed) and not locked. The package
+// comment explains these terms.
 
 const (
 	// pageRows is the number of rows that one statement reads. Pages keep each snapshot short, because an old
@@ -50,7 +51,7 @@ type Config struct {
 	Apply             bool
 	Progress          func(table string, rows int64)
 
-	// These are the operator's decision on doubtful matches (see word.go). At most one of them is set.
+	// These are the operator's decision on doubtful matches (see [strength]). At most one of them is set.
 	ErasesDoubtful, KeepsDoubtful bool
 }
 

@@ -17,7 +17,7 @@ import (
 
 // No column says which person a row is about. So an operator describes the person with keys, such as the
 // message key cus_1, and with texts, such as a name or an address. This file searches one column's value
-// for both. A match may also be part of another person's id or name, so word.go rates how sure it is.
+// for both. A match may also be part of another person's id or name, so [word.judge] rates how sure it is.
 
 const (
 	// minText is the fewest letters and digits of a search text.
@@ -101,7 +101,7 @@ func (p *person) hasKey(key []byte) bool {
 	return slices.ContainsFunc(p.keys, func(own string) bool { return own == string(key) })
 }
 
-// findAs searches the value of a column whose role is r (see tables.go). An ordering key that equals one of
+// findAs searches the value of a column whose [role] is r. An ordering key that equals one of
 // the person's keys is a certain match, even if that key is not distinctive. A hash has no text to search,
 // so it is only compared.
 func (p *person) findAs(r role, value []byte) match {
@@ -118,7 +118,7 @@ func (p *person) findAs(r role, value []byte) match {
 }
 
 // find returns the strongest match in value. The format of a value is unknown, so find searches each
-// reading: the raw bytes, and the results of decoding escapes such as %40 (see escapes.go).
+// reading: the raw bytes, and the results of decoding escapes such as %40 (see [reading]).
 func (p *person) find(value []byte) (best match) {
 	for r := range readings(value) {
 		best = best.or(p.findIn(r))

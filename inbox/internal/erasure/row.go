@@ -35,7 +35,7 @@ type message struct{ consumer, id string }
 
 // verdict says how a row relates to the person whose data is erased.
 //
-// A match has one of three strengths (word.go). A similar one is probably another word, and is only reported.
+// Each match has a [strength], of which there are three. A similar one is probably another word, and is only reported.
 // A doubtful one may be this person or another, so an operator must decide. Only a certain one selects a row.
 type verdict struct {
 	// selected reports that the row is about the person, and ownsMessage that its whole message is.

@@ -11,7 +11,8 @@ import (
 // statements is the SQL for one table. Primary keys are read and passed as text, one string for each column,
 // so that the same Go code serves all tables.
 //
-// A row's content is removed (blanked) only if the row is finished, and so no longer needed. See doc.go.
+// A row's content is removed (blanked) only if the row is finished, and so no longer needed. The package
+// comment explains these terms.
 type statements struct {
 	table
 

@@ -6,7 +6,7 @@ import (
 )
 
 // This file describes each of Semel's tables for an erasure: the columns to search, the meaning of a match in
-// each, the value that replaces it, and when a row is finished. doc.go defines these terms.
+// each, the value that replaces it, and when a row is finished. The package comment defines these terms.
 
 // table tells an erasure how to search and blank one table. Most fields are fragments of SQL, in which t is
 // the row, and m has the consumer_id and message_id of the row's message. [newStatements] builds the
@@ -227,7 +227,7 @@ func edits() table {
 //   - "replay of U" stays as it is, because U is only a UUID.
 func records() table {
 	const (
-		// Both kinds of record have the outcome 2, superseded. See attempt/alias.go and attempt/newid.go.
+		// Both kinds of record have the outcome 2, superseded. See Identity.Alias and NewID in package attempt.
 		isAlias  = "t.outcome = 2 AND starts_with(t.message_text, 'alias of ')"
 		isReplay = "t.outcome = 2 AND t.message_text ~ '^replay of [0-9a-f-]{36}$'"
 		aliasOf  = "nullif(substr(t.message_text, 10), '(erased)')"
@@ -262,7 +262,7 @@ func letters() table {
 		// edits, and the error bodies of its calls.
 		alsoSet: "redacted_at = coalesce(t.redacted_at, clock_timestamp())",
 		// A letter's keys lead to the activity of its message, so they must stay until the running processes have
-		// written that activity. See unwritten.go.
+		// written that activity. See [run.awaitActivity].
 		awaitsActivity: true,
 	}
 }

@@ -150,7 +150,7 @@ type word struct {
 	isPlain bool
 }
 
-// spellings returns a word for each reading (raw or decoded form, see escapes.go) of a text, and for the upper
+// spellings returns a word for each [reading] (raw or decoded form) of a text, and for the upper
 // cases of a name. If a word has spaces, spellings also adds that word as a web form encodes it.
 func spellings(text string) (words []word) {
 	for r := range readings([]byte(strings.TrimSpace(text))) {

@@ -4,7 +4,7 @@ package lanes
 // needs none for a while, as during a call to a provider, is "away", and does not count. The zero value sets
 // no limit.
 //
-// At the limit, further entries wait in the dispatcher, where a pause (see hold.go) or a shutdown can stop
+// At the limit, further entries wait in the dispatcher, where a pause (see [Hold]) or a shutdown can stop
 // them. Without the limit they would wait in the connection pool's queue. There they would count as running,
 // and could start long after a pause has begun.
 type connectionLimit struct{ limit, away int }

@@ -47,10 +47,10 @@ type Entry struct {
 	// Dispatcher.mu guards the fields below.
 	state   state
 	started bool          // started reports that the entry has had a slot.
-	links   [kinds]link   // links has its neighbours in each list, see list.go.
+	links   [kinds]link   // links has its neighbours in each [list].
 	granted chan struct{} // granted is the channel of [Entry.Granted]. It is nil until it is needed.
-	trial   *trial        // trial is set while the entry tests an outage, see hold.go.
-	group   *group        // group is set while the entry shares a slot, see group.go.
+	trial   *trial        // trial is set while the entry tests an outage, see [Dispatcher.Try].
+	group   *group        // group is set while the entry shares a slot, see [Entry.Group].
 
 	// preferred is set by [Dispatcher.Prefer].
 	preferred bool

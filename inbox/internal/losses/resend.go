@@ -20,7 +20,7 @@ import (
 
 // This file reports the lost commits of sources that cannot read acknowledged messages again, such as
 // RabbitMQ and webhooks. The sender must repeat those messages, so pausing the source would gain nothing.
-// Kafka's losses are in kafka.go.
+// A [Tracker] finds Kafka's losses.
 //
 // A sample is an acknowledged message that this process remembers. If a new database server lacks its record,
 // commits were lost: package sampling has the details. A span is the period whose messages must then be sent

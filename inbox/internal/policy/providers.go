@@ -40,7 +40,8 @@ func (d *decider) countRelapse(b *breaker.Breaker) (usesAttempt bool) {
 }
 
 // waitForDependency decides about a message that the outage of b's dependency has stopped. A source's message
-// waits in the backlog of b (see backlog.go) or in memory. That wait has no bound while the breaker stays open.
+// waits in the backlog of b (see [decider.mayJoin]) or in memory. That wait has no bound while the breaker
+// stays open.
 // [Relapses] bounds the outages that the message causes itself.
 func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	d.outages++

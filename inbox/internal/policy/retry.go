@@ -12,8 +12,7 @@ import (
 )
 
 // Config.RetryOf can give each error its own limits and delays: a rule. One message may fail with
-// several errors, so its attempts are counted for each rule separately. Such a count is a tally, see
-// tallies.go.
+// several errors, so its attempts are counted for each rule separately. Such a count is a [tally].
 
 // Retry has the fields of inbox.Retry.
 type Retry struct {

@@ -7,7 +7,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/stored"
 )
 
-// tally counts the failed attempts of a message under one [retryRule]. See retry.go.
+// tally counts the failed attempts of a message under one [retryRule]. See [decider.charge].
 type tally struct {
 	retry    Retry
 	attempts int

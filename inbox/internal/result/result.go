@@ -2,8 +2,8 @@
 // a [Plan]; an attempt follows it and returns a [Result].
 //
 // A message's record is its entry in processed_messages. Its row is its entry in inbox_messages, which only a
-// stored message has. An alias is a record under a message's second id, see attempt/alias.go. A surrogate id
-// replaces an unusable one, see attempt/surrogate.go. The engine is Semel's own code, as opposed to user code.
+// stored message has. An alias is a record under a message's second id. A surrogate id
+// replaces an unusable one. Package attempt writes both. The engine is Semel's own code, as opposed to user code.
 package result
 
 import (
@@ -90,7 +90,7 @@ func Failure(ctx context.Context, kind Kind, err error) Result {
 }
 
 // Claim identifies the claim of a failed attempt, so that the engine can check whether the handler has
-// committed that claim itself. See attempt/sametx.go.
+// committed that claim itself. Runner.resolveClaim in package attempt makes that check.
 type Claim struct {
 	Stamp int64 // Stamp is the time in the claim's record, in microseconds.
 	Err   error // Err is the error of the attempt.

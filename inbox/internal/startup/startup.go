@@ -1,5 +1,5 @@
 // Package startup checks that a database is fit for exactly-once handling, before a consumer takes its first
-// message. Checks.check in checks.go lists the checks.
+// message. [Checks.check] lists the checks.
 package startup
 
 import (

@@ -18,7 +18,8 @@ import (
 )
 
 // Besides its letters, a job may cover stored messages: those that a [Remove] has selected, and with
-// [Config.Drain] those that wait behind the selected ones. This file lists them, and drain.go acts on them.
+// [Config.Drain] those that wait behind the selected ones. This file lists them, and [driver.stepStored]
+// acts on them.
 //
 // The list is fixed when the job starts. A bound on seq or on the time could not replace it, because a
 // transaction may draw both long before it commits its message. The table dead_letter_job_messages holds

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/deadletters"
 )
 
-// After its letters, a job turns to the stored messages that it covers: see cover.go. The consumer handles
+// After its letters, a job turns to the stored messages that it covers (see [Cover]). The consumer handles
 // them, and the driver only watches the head of each lane. It drops a head that has failed with the job's
 // cause, which lets the next message run.
 

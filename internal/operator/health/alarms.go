@@ -96,7 +96,7 @@ func (s *State) stands(a *Alarm) bool {
 }
 
 // isSilence reports whether the consumer has had only this condition, and no success, for long enough to
-// need a person. doc.go has the rules, under "Messages without an effect".
+// need a person. The package comment has the rules, under "Messages without an effect".
 func (s *State) isSilence(a *Alarm) bool {
 	if !a.BeganAt.After(a.SucceededAt) || !s.hasLasted(a.BeganAt, failingAfter) {
 		return false

@@ -10,7 +10,7 @@ import (
 )
 
 // This file defines a concern: one unusual thing that an operator should know, such as a consumer that has
-// stopped. judge.go finds the concerns, and doc.go says when each kind needs a person.
+// stopped. [Judge] finds the concerns, and the package comment says when each kind needs a person.
 
 // Kind says what is wrong. Its text is a label of metrics and a value in JSON, so it never changes.
 type Kind string

@@ -8,7 +8,7 @@ import (
 )
 
 // failures decides whether a consumer's failing messages need a person, or whether retries may still fix
-// them. doc.go has the rules, under "Failing consumers", and [Failures] explains the counts.
+// them. The package comment has the rules, under "Failing consumers", and [Failures] explains the counts.
 func (j *judge) failures(c *Consumer) {
 	f := c.Failures
 	repeats := j.hasLasted(f.RepeatedSince, failingAfter)

@@ -36,7 +36,7 @@ func Judge(s *State) []Concern {
 	return j.found
 }
 
-// judge collects the concerns of a state. wording.go describes them.
+// judge collects the concerns of a state. Methods of [State], such as [State.stopped], describe them.
 type judge struct {
 	*State
 	found []Concern

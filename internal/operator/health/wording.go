@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file describes each concern. judge.go decides which ones exist, and advice.go says what to do.
+// This file describes each concern. [Judge] decides which ones exist, and [Concern.Advice] says what to do.
 
 func lost(c *Consumer, b *lostcommits.Summary) Concern {
 	found := Concern{Consumer: c.Name, Since: b.Since, Count: Count{N: b.Left}, Unit: "to read again", unitText: "to reprocess", Loss: b}

@@ -8,12 +8,12 @@ import (
 	"github.com/google/uuid"
 )
 
-// This file adds the outbox's events to a history. Its methods are stages of [Store.Find], in find.go.
+// This file adds the outbox's events to a history. Its methods are stages of [Store.Find].
 // f.text is the search text, and f.limit tells the operator that a part of the history is missing.
 
 // The outbox has an index on aggregate id and correlation id only if the user has created the optional
-// ones: see doc.go. Without them, a search reads only this many of the newest events, and of the events
-// that wait to be published.
+// ones: see the package comment. Without them, a search reads only this many of the newest events, and of
+// the events that wait to be published.
 const (
 	recentEvents  = 10_000
 	waitingEvents = 10_000

@@ -106,7 +106,7 @@ type finder struct {
 	aggregateType string
 
 	// readCatalog sets these four: the ids of all consumers, the tables that the database role may read,
-	// and whether the outbox has the optional indexes on aggregate id and correlation id (see doc.go).
+	// and whether the outbox has the optional indexes on aggregate id and correlation id (see the package comment).
 	consumers      []int32
 	readsOutbox    bool
 	outboxIndexed  bool

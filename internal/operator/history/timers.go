@@ -11,7 +11,7 @@ import (
 
 // A message can be processed while a timer that it has set becomes a dead letter. So the stages of
 // [Store.Find] in this file follow messages to their timers. A timer's cause is the message that set it. A
-// renewal is a timer that was set by an earlier timer of the same name. See "Timers" in doc.go.
+// renewal is a timer that was set by an earlier timer of the same name. See "Timers" in the package comment.
 
 // maxTimers bounds the timers that a history follows. They do not count towards maxMessages,
 // or a busy key would leave no room for a dead timer.

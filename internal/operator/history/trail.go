@@ -28,7 +28,7 @@ type trail struct {
 	fingerprint int64
 
 	// reusedID is set for a mismatch, to the UUID of the first message with its id. reusedAt is set for that first
-	// message if processedAt may be overwritten, to the arrival of the mismatch. See mismatch.go.
+	// message if processedAt may be overwritten, to the arrival of the mismatch. See [trail.distrustRecord].
 	reusedID string
 	reusedAt time.Time
 

@@ -126,7 +126,7 @@ type slotMarking struct {
 type seqRun struct{ first, last int64 }
 
 // run lists the pending events, waits until the slot has confirmed a later position in the WAL, and then
-// marks the listed events. mark_slot_state.go has the checks of the slot, and the wait.
+// marks the listed events. [slotMarking.inspect] checks the slot, and [slotMarking.await] waits.
 func (m *slotMarking) run(ctx context.Context) error {
 	if m.cfg.Wait < 0 || m.cfg.Batch < 0 {
 		return fmt.Errorf("wait %s and batch %d must not be negative", m.cfg.Wait, m.cfg.Batch)

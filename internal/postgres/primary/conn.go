@@ -20,13 +20,13 @@ type acquired = pgxpool.Conn
 type Conn struct {
 	*acquired
 
-	// pool is nil unless the connection is watched for a frozen server: see check.go.
+	// pool is nil unless the connection is watched for a frozen server: see [Pool.watch].
 	pool *Pool
 
 	// silent reports that the server accepted no new connection while this one was held.
 	silent atomic.Bool
 
-	// If several schemas use one pool, each may hold only a share of its connections (see share.go). share is
+	// If several schemas use one pool, each may hold only a share of its connections (see [Pool.ShareOf]). share is
 	// set if this connection counts against such a limit. It then has one element in the channel place, which
 	// leaveShare gives back. since is when the connection was acquired, because a slow use shrinks the share.
 	share *share

@@ -14,7 +14,7 @@ var errStuck = errors.New("the pool is stuck")
 
 // ForLeases returns a view of p for renewing leases. A healthy process must not lose its leases
 // because its own slow statements hold all connections. So the view's Acquire, Exec, QueryRow and SendBatch
-// may use one connection beyond the schema's limit (see share.go). If the pool is busy, they use a [Spare].
+// may use one connection beyond the schema's limit (see [Pool.ShareOf]). If the pool is busy, they use a [Spare].
 func (p *Pool) ForLeases() *Pool {
 	view := *p
 	view.forLeases = true

@@ -50,7 +50,7 @@ type Pass struct {
 	Finished Step
 
 	// PostponesCalls reports that the handler must leave its calls to providers to a later pass,
-	// because its message is in a batch. See call.go.
+	// because its message is in a batch. See [Pass.BeforeCall].
 	PostponesCalls bool
 
 	// MissingLease is the duration of the full lease if the stored message has only a short one, and
@@ -114,7 +114,7 @@ func Ask(ctx context.Context, step Step) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// A message may have only one step. A Reservation (call.go) does not count: it is an empty step that only
+	// A message may have only one step. A [Reservation] does not count: it is an empty step that only
 	// makes the engine run the handler again, so step may replace it.
 	hasOwnStep := p.request.Step != nil && p.request.Step != Reservation{}
 	if hasOwnStep || p.Finished != nil {

@@ -126,7 +126,7 @@ func (r *Recorder) Settled(ctx context.Context, s Subject, outcome handler.Outco
 		}
 		if outcome == handler.Processed {
 			// The alarm NoEffect counts the messages in a row that had no effect. A Condition without a Reason
-			// stands for the opposite, a success, which restarts that count (see alarm.go).
+			// stands for the opposite, a success, which restarts that count (see [Condition]).
 			r.alarms.note(now, Condition{Kind: NoEffect}, "")
 		}
 		if r.cfg.Outcomes && outcome != handler.Dead { // [Recorder.Died] records a dead letter

@@ -2,7 +2,7 @@
 //
 // An object is one file in the archive: gzipped JSON with one line for each event. A second file,
 // its manifest, has its checksums. A purge deletes a row only after it has read the object back and
-// found that row in it. Start with purge.go; batch.go shows how a purge survives a crash.
+// found that row in it. Start with [archiving.run]; [archiveBatch] shows how a purge survives a crash.
 package archive
 
 import (

@@ -17,7 +17,7 @@ import (
 
 // Row is an outbox row as the archive stores it: one line of JSON. It has all columns except shard,
 // which the database computes. NULL values are omitted. A payload that a codec has encoded stays
-// encoded, and the last header names its key. json.go has the types stamp, for times, and blob, for bytes.
+// encoded, and the last header names its key. A time is a [stamp], and bytes are a [blob].
 //
 // Fields are written in this order, so a row always produces the same line.
 type Row struct {

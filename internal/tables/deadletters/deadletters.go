@@ -177,8 +177,8 @@ func (s Store) Discard(ctx context.Context, tx pgx.Tx, letters []Letter, d Disca
 	if err == nil && len(claimed) < len(letters) {
 		// Some ids are on record as handled. Usually a replay has handled the message, and has resolved its
 		// letter in the same transaction, so that letter is left out. If a letter is still undecided, the
-		// record belongs to another message, for example to one that has this id as its second id (see
-		// attempt/alias.go). Such a letter is discarded, and the record stays.
+		// record belongs to another message, for example to one that has this id as its second id, an
+		// alias. Such a letter is discarded, and the record stays.
 		letters, err = s.claimedOrUndecided(ctx, tx, letters, claimed, d.From)
 	}
 	if err != nil {

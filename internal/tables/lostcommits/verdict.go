@@ -16,7 +16,7 @@ import (
 //
 // A second question arises if a topic has a new id: was it recreated, or has it kept its records? The row of
 // the previous id is the former row. It names one record, the [Landmark]. The owner looks for that record in
-// Kafka's log, and reports the result as [Evidence]. recreated.go has the details.
+// Kafka's log, and reports the result as [Evidence]. [state.resumesFormerTopic] has the details.
 
 // Checkpoint is the content that a partition's row once had. The zero value proves nothing.
 type Checkpoint struct {

@@ -34,7 +34,7 @@ const (
 //
 // The floor must not move past a row that a poll has seen and not taken, or past one that has yet to commit.
 // Each writer gets its transaction id before it reads the clock. So the floor moves to a time only after all
-// transactions that had an id at that time have ended, except long ones: see longwriter.go.
+// transactions that had an id at that time have ended, except long ones: see [longWriter].
 //
 // If this process makes a row ready in the past, it lowers the floor. Another session can do the same
 // unnoticed, so a poll still reads from the start now and then.

@@ -44,7 +44,7 @@ type Table struct {
 	cursors  *cursors
 
 	// removeClaimed is the SQL of [Table.QueueRemoveClaimed]. Its RETURNING clause restores enable_seqscan,
-	// which the claim has turned off: see indexes.go.
+	// which the claim has turned off: see [QueueWithIndexes].
 	removeClaimed string
 }
 

@@ -28,7 +28,7 @@ const horizonFor = 100 * time.Millisecond
 // cursor holds the parameters of one read from a [position.Cursor].
 type cursor struct {
 	name  position.Cursor
-	pace  *cursorPace // pace has the measurements of the cursor's last read, see pace.go.
+	pace  *cursorPace // pace has the measurements of the cursor's last read.
 	limit int         // limit is how many events to take at most.
 	after int64       // after is the seq after which the read starts.
 

@@ -20,7 +20,7 @@ import (
 // blocks its aggregate only in memory, and spends no attempt.
 //
 // A [stream] is the queue of one aggregate type. After a possible outage, it either searches, by trying
-// other aggregates, or backs off; outage.go explains both.
+// other aggregates, or backs off: see [sender.slowDown].
 //
 // All methods here run inside [sender.applyAnswers], which holds state.mu.
 

@@ -81,7 +81,7 @@ func (t *table) load(ctx context.Context, ids []pgtype.UUID) (found page, err er
 }
 
 // loadAnnounced returns the ready events among those that logical replication has announced, see
-// announced.go. seen tells which commits were visible. That snapshot is taken first, so the load has
+// [reader.readLog]. seen tells which commits were visible. That snapshot is taken first, so the load has
 // seen every commit that the snapshot includes.
 func (t *table) loadAnnounced(ctx context.Context, ids []*pgtype.UUID) (found page, seen snapshot, err error) {
 	var last int64

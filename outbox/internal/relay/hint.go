@@ -15,7 +15,7 @@ import (
 // hint, a wake-up in memory, to the relays of its process. Another process may own the event's
 // shard, so those relays forward the hint with NOTIFY.
 //
-// Unlike a user's call of Wake, a hint never makes the reader poll sooner than quickPoll (see pace.go)
+// Unlike a user's call of Wake, a hint never makes the reader poll sooner than [quickPoll]
 // after its last poll. So steady traffic still forms batches.
 
 const (

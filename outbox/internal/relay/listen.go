@@ -23,7 +23,7 @@ const (
 )
 
 // Notify sends a NOTIFY, which wakes the relays that listen on the channel. The payload is empty, or
-// marks the notification as a hint (see hint.go).
+// marks the notification as a [Hint].
 func Notify(ctx context.Context, pool *primary.Pool, channel, payload string) error {
 	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
@@ -45,12 +45,12 @@ func ChannelOf(schemaName string) string {
 type listener struct {
 	*env
 
-	// A hint (see hint.go) signals hinted, and any other notification signals written. The reader waits on both.
+	// A [Hint] signals hinted, and any other notification signals written. The reader waits on both.
 	written, hinted signal
 }
 
 // run stays subscribed until ctx ends, or a test shows that notifications do not arrive. The relays of a
-// pool share one connection, which sends the signals itself (see listenconn.go). run logs its first failure.
+// pool share one connection, which sends the signals itself (see [listenConn]). run logs its first failure.
 func (l listener) run(ctx context.Context) {
 	sub := &subscriber{channel: ChannelOf(l.cfg.Schema), written: l.written, hinted: l.hinted, broken: make(chan error, 1)}
 	conn := l.listenConns.join(ctx, l.env, sub)

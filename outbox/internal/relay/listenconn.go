@@ -45,7 +45,7 @@ func listenConnsOf(pool *pgxpool.Pool) *listenConns {
 type subscriber struct {
 	channel string     // channel is the notification channel of the relay's schema.
 	written signal     // written wakes the relay's reader.
-	hinted  signal     // hinted wakes it less urgently, when another process reports a write (hint.go).
+	hinted  signal     // hinted wakes it less urgently, when another process reports a write with a [Hint].
 	broken  chan error // broken has capacity 1, for the first failure of the connection.
 }
 

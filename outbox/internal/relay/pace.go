@@ -4,7 +4,7 @@ import "time"
 
 // Frequent reads shorten the delay of events, but load the database. This file balances the two:
 // pollInterval chooses the time between the reader's polls. A poll reads from one or more cursors, which
-// are positions in the table (see cursor.go). cursorPace chooses the size and the time of those reads.
+// are positions in the table (see [cursor]). cursorPace chooses the size and the time of those reads.
 //
 // A read skips the events that the relay must hold back for now. So while a cursor crosses a backlog of such
 // events, its reads load the database but supply nothing to publish.

@@ -16,7 +16,7 @@ import (
 //
 // An aggregate is the entity whose events keep their order, such as one order. Each aggregate type has
 // a queue, which is part of a [stream]. A failed event blocks its aggregate: the later events wait. A
-// lease gives one relay a part of the outbox. doc.go has the other terms.
+// lease gives one relay a part of the outbox. The package comment has the other terms.
 //
 // Five rules hold on that way:
 //
@@ -182,7 +182,7 @@ func (r *reader) forgetFinished() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.memory.finished) >= r.cfg.Batch {
-		r.publishedAt = time.Now() // While the relay is this busy, cursor.go delays reads that only skip events.
+		r.publishedAt = time.Now() // While the relay is this busy, [cursorPace.skipDelay] delays reads that only skip events.
 	}
 	s.memory.dropFinished()
 	ended := s.blocked.TakeReleased()

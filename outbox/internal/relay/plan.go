@@ -9,7 +9,7 @@ import (
 )
 
 // plan is the work of one poll. A cursor is a position in the outbox from which the reader continues,
-// and the log is PostgreSQL's write-ahead log (see [logReader]). doc.go defines the other terms.
+// and the log is PostgreSQL's write-ahead log (see [logReader]). The package comment defines the other terms.
 type plan struct {
 	grants   *lease.Grants   // grants has the leases to read.
 	retries  []blocked.Event // retries has the failed events whose next attempt is due.
@@ -48,7 +48,7 @@ func (r *reader) plan(fromLog bool) *plan {
 		p.wakeAt(stream.backoffUntil, now)
 
 		// A publisher that keeps no order gets one event of each aggregate at a time, so a few aggregates can
-		// fill the queue. A bypass lets the reader skip their events for a while, see bypass.go.
+		// fill the queue. A [bypass] lets the reader skip their events for a while.
 		if !r.sender.ordered {
 			r.planBypass(p, stream, now)
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // minRange is a number of seqs that is quick to read, even if all their rows are dead. A seq is an
-// event's number from the outbox's sequence, by which the reader reads the table (see cursor.go).
+// event's number from the outbox's sequence, by which the reader reads the table (see [cursor]).
 const minRange = 1000
 
 // rangeLimit limits the range of seqs that one read covers. Its zero value sets no limit.

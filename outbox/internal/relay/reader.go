@@ -12,7 +12,7 @@ import (
 )
 
 // reader finds the events to publish, and puts them into the sender's queues. This file has its
-// loop and its waits; one poll is [reader.poll] in path.go. Only one goroutine uses a reader.
+// loop and its waits; one poll is [reader.poll]. Only one goroutine uses a reader.
 type reader struct {
 	*env
 	state   *state
@@ -28,7 +28,7 @@ type reader struct {
 	rangeLimit   rangeLimit    // rangeLimit shortens the reads while dead rows make them slow.
 	pollInterval pollInterval  // pollInterval chooses the delay between polls.
 
-	// paces sizes and times the reads of each cursor. A cursor is a position in the table, see cursor.go.
+	// paces sizes and times the reads of each cursor. A [cursor] is a position in the table.
 	paces map[position.Cursor]*cursorPace
 
 	// horizon has the highest sequence number that is safe to read.

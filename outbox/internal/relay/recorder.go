@@ -38,7 +38,7 @@ type recorder struct {
 	owner   uuid.UUID // owner is this relay's id. A write changes a row only if this relay has its lease.
 
 	failing  trouble // failing is active while writes fail as a whole, as in an outage.
-	refusing trouble // refusing is active while single rows are locked or rejected, see refused.go.
+	refusing trouble // refusing is active while single rows are locked or rejected, see [recorder.markAfterRefusal].
 }
 
 // run records results until ctx ends. It retries failed writes so that confirmations
@@ -103,9 +103,9 @@ func (r *recorder) settleDestination(ctx context.Context, results []result) erro
 }
 
 // toRetry returns the results that the recorder must write again after an error. If the database
-// has refused a row (see refused.go), and the relay is giving up that row's lease, toRetry drops the result.
-// A retry would delay the handover of the lease. The row stays pending, so the next owner publishes the
-// event again.
+// has refused a row (see [recorder.markAfterRefusal]), and the relay is giving up that row's lease, toRetry
+// drops the result. A retry would delay the handover of the lease. The row stays pending, so the next owner
+// publishes the event again.
 func (r *recorder) toRetry(results []result, cause error) (unrecorded []result) {
 	if cause == nil {
 		return nil

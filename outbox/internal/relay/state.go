@@ -87,7 +87,7 @@ func (s *state) offer(c position.Cursor, e blocked.Event, now time.Time) bool {
 		return false
 	}
 	stream := s.streams.of(e.Aggregate.Kind)
-	if stream.bypass.passesOver(e) { // The aggregate has a long backlog and lets others pass, see bypass.go.
+	if stream.bypass.passesOver(e) { // The aggregate has a long backlog and lets others pass, see [bypass].
 		return false
 	}
 	// After the sequence was lowered, another event may have this seq. It must leave memory first.

@@ -16,7 +16,7 @@ import (
 )
 
 // searchStep is how many events of a searching stream fail in a row before it backs off. A stream
-// searches while it tries other aggregates after a failure, see outage.go.
+// searches while it tries other aggregates after a failure, see [sender.slowDown].
 const searchStep = 32
 
 // stream is the queue of one aggregate type, and the health of its destination. A slow

@@ -23,7 +23,7 @@ import (
 )
 
 // With -kafka-login oauthbearer, the command gets an OAuth token from an HTTP endpoint, and logs in to the
-// brokers with that token. This file has the settings and the request; token.go caches the token.
+// brokers with that token. This file has the settings and the request; [tokenCache] keeps the token.
 
 // Environment variables for the client credentials of OAUTHBEARER.
 const (
