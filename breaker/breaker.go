@@ -1,58 +1,70 @@
-// Package breaker provides a circuit breaker and a retry budget. After several
-// consecutive failures a breaker opens and rejects calls to its dependency. It
-// then admits single calls, called half-open probes, to detect recovery.
+// Package breaker provides a circuit breaker and a retry budget.
+//
+// A circuit breaker guards the calls to one dependency, such as a payment service. After several
+// failures in a row, the breaker opens, and rejects further calls without sending them. From time
+// to time it lets a single call through, called a half-open probe, to find out whether the
+// dependency has recovered. To use a breaker, wrap each call in [Breaker.Do]:
 //
 //	err := b.Do(ctx, func(ctx context.Context) error { return client.Charge(ctx, order) })
 //
+// For a dependency that uses HTTP, see [github.com/semel-go/semel/breaker/httpbreaker].
+//
 // # States
+//
+// A breaker is in one of three states:
+//
+//   - A closed breaker allows all calls. It opens after [Config.Failures] failures in a row, or
+//     after the credentials have been rejected [Config.Refusals] times in a row.
+//   - An open breaker rejects all calls until the time in RetryIn has passed.
+//   - A half-open breaker allows one probe. If the probe receives a response, the breaker closes.
+//     If the probe fails, the breaker opens again for a longer time.
+//
+// Here, a response means either a success, or an error that is not the dependency's fault.
+// [Config.IsFailure] decides which errors are its fault. The following table shows how each result
+// affects a closed breaker, and how it affects the breaker if the call was a probe:
 //
 //	closed     admits all calls; consecutive Failures or Refusals open it
 //	open       rejects all calls until RetryIn has passed
 //	half-open  admits one probe: a response closes it, a failure reopens it for longer
 //
-// Here, a response is a success, or an error that is not the dependency's fault; see
-// [Config.IsFailure]. The result of a call has this effect:
+// The following errors give no information about the dependency, so they have the same effect as
+// "cancelled by caller":
 //
-//	result                 while closed           as a probe
-//	response               resets the counts      closes
-//	failure                counts                 opens
-//	credentials refused    counts separately      opens if refusals opened it, else closes
-//	rate limit             none                   admits the next probe
-//	cancelled by caller    none                   admits the next probe
-//	caller's deadline      counts after Patience  opens
-//	panic, Goexit          none                   opens
-//	never returns          none                   admits the next probe after TrialTimeout
+//   - handler.ErrNotPrepared, which a handler returns to ask the inbox to run it a second time.
+//   - An error that a middleware returns in place of ErrNotPrepared.
+//   - The [ErrOpen] of another breaker.
+//   - An error from the call ledger of package dedup/calls, if no request was sent to the provider,
+//     either to make the call or to ask about it.
+//   - An error for which IsFailure returns false, and whose method NotSent() bool returns true.
 //
-// These errors say nothing about the dependency, and have the effect of "cancelled by caller":
+// If the caller's deadline has expired, only ErrNotPrepared still has that effect. The other errors
+// in this list then count as "caller's deadline".
 //
-//   - handler.ErrNotPrepared, with which a handler asks the inbox to run it a second time.
-//   - An error that middleware returns in place of ErrNotPrepared.
-//   - [ErrOpen] of another breaker.
-//   - An error of the ledger of package dedup/calls, if it has neither made its call nor asked the provider.
-//   - An error for which IsFailure returns false, if its method NotSent() bool returns true.
-//
-// If the caller's deadline has expired, only ErrNotPrepared keeps that effect. The other errors
-// then count as "caller's deadline".
-//
-// If the state changed during a call, its result does not affect the state.
+// If the breaker's state changes while a call is running, the result of that call does not affect
+// the state.
 //
 // # Several processes
 //
-// A message is held when it is stored in the inbox to wait for a breaker. Each process has its own
-// breakers, but also takes the messages that other processes have held. Suppose that a process takes
-// such a message, and its own breaker has had no response since the message was held. The breaker then
-// treats that message's call like a probe: one failure, or one refusal of the credentials, opens it.
-// A 403 does not, because it may concern only its request.
+// A message that must wait for a breaker can be stored in the inbox. Such a message is called
+// throttled, or "held" in Go names. Each process has its own breakers, but it also handles messages
+// that other processes have throttled.
+//
+// Suppose that process A throttles a message, and process B later takes that message from the
+// inbox. If B's breaker has seen no response since the message was throttled, the dependency is
+// probably still down. B's breaker therefore treats the message's call like a probe, and opens
+// after a single failure or a single rejection of the credentials. A 403 does not open it, because
+// that status may apply to only one request.
 //
 // # Stored errors
 //
-// A provider may store an error under an idempotency key and send it for every repeat.
-// An error with a method Replayed() bool that returns true is therefore a response.
+// A provider may store an error under an idempotency key, and return that error whenever the
+// request is repeated. A stored error does not show that the provider is failing. So an error whose
+// method Replayed() bool returns true counts as a response.
 //
-// Some providers store a 500 and send it for every repeat, without marking it as stored. A 500 for a
-// repeat may therefore come from a provider that has recovered.
-// So when the ledger of package dedup/calls repeats a call, a closed breaker does not count a 500.
-// The breaker reads the status from the error's method HTTPStatusCode() int.
+// Some providers store a 500 in this way without marking it as stored. A repeated request may then
+// receive a 500 from a provider that has already recovered. So when the call ledger of package
+// dedup/calls repeats a call, a closed breaker does not count a 500 as a failure. The breaker reads
+// the status from the error's method HTTPStatusCode() int.
 package breaker
 
 import (

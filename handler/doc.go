@@ -1,7 +1,9 @@
-// Package handler defines the types that all Semel packages share: messages,
-// handlers, and the contract between a message source and Semel.
+// Package handler defines the types that all of Semel's packages share: messages, handlers,
+// middleware, and the interfaces between Semel and a source of messages.
 //
-// A handler is a function that receives the transaction as an argument:
+// A handler is your function that processes one message. Semel begins a transaction, saves the
+// message's id in it, and passes the transaction to the handler. [JSON] creates a handler that
+// receives the decoded payload:
 //
 //	h := handler.JSON(func(ctx context.Context, tx pgx.Tx, order Order, msg *handler.Message) error {
 //		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order.ID)
@@ -11,36 +13,48 @@
 //		return err
 //	})
 //
-// [Validated] also checks the value. [Prepared] calls another service first, outside
-// the transaction. [Mux] selects a handler by the message's type. [Queued] and
-// [Batch] let the messages of a transaction share round trips.
+// Other functions in this package create other kinds of handlers:
+//
+//   - [Validated] also validates the decoded value.
+//   - [Prepared] first calls another service, outside the transaction.
+//   - [Mux] routes each message to the handler for its type.
+//   - [Queued] and [Batch] let the messages of one transaction share round trips to the database.
 //
 // # Rules for handlers
 //
-// A handler writes only through tx. It neither commits nor rolls back, and does
-// not use tx after returning. After a rollback or a crash it may run again for
-// the same message, but its writes take effect once.
+// A handler must make all its changes through tx. It must not commit or roll back tx, and must not
+// use tx after it has returned. After a rollback or a crash, the handler may run again for the same
+// message, but its changes through tx take effect only once.
 //
-// The transaction takes one statement at a time, also from several goroutines. If a statement is
-// running when the handler returns, or the rows of a query are still open, the attempt fails and Semel
-// closes the connection. A statement that begins after the handler has returned is refused, but
-// does not prevent the commit.
+// The transaction runs one statement at a time, even if several goroutines use it. Finish all
+// statements before the handler returns. If a statement is still running at that point, or the rows
+// of a query are still open, the attempt fails and Semel closes the connection. A statement that
+// begins after the handler has returned fails with an error, but does not prevent the commit.
 //
-// Semel cannot guard tx.Conn and tx.LargeObjects in this way. So never pass those two to a goroutine.
+// Semel cannot apply these checks to tx.Conn and tx.LargeObjects, so never pass their results to
+// another goroutine.
 //
 // # Errors
 //
-// Returning nil commits. [Permanent] sends the message to the dead letters
-// immediately. [RetryAfter] requests a delay before the next attempt. Any other
-// error is a failed attempt, which Semel retries within the consumer's
-// limits. A middleware must not retry.
+// The handler's return value tells Semel what to do with the message:
+//
+//   - If the handler returns nil, Semel commits the transaction.
+//   - If the error is wrapped with [Permanent], Semel stops retrying. The message immediately
+//     becomes a dead letter, which is kept for an operator.
+//   - If the error is wrapped with [RetryAfter], Semel waits before the next attempt.
+//   - Any other error counts as a failed attempt. Semel retries the message as often as the
+//     consumer's settings allow.
+//
+// A middleware must not retry by itself. It should return the error, so that Semel can retry the
+// message in a new transaction.
 //
 // # Concurrency
 //
-// A [Func] is called from many goroutines concurrently. Each attempt gets its own
-// copy of the [Message], including its bytes. So a retry and a dead letter have the
-// message as received, even if a handler or middleware has changed it.
+// Semel calls a [Func] from many goroutines at the same time. Each attempt receives its own copy of
+// the [Message], including its byte slices. So even if a handler or a middleware changes the
+// message, a retry and a dead letter still contain the message as it was received.
 //
-// The inbox's Config.Prepare shares that copy with the handler. Its Config.ID, Config.Fingerprint
-// and observers get the original, and must not change it.
+// The function in inbox.Config.Prepare receives the same copy as the handler. In contrast,
+// inbox.Config.ID, inbox.Config.Fingerprint and observers receive the original message, and must
+// not change it.
 package handler

@@ -1,72 +1,100 @@
-// Package jobs runs background work that commits with your own transaction, at once or later.
+// Package jobs runs background jobs, either immediately or at a later time. You add a job in your
+// own transaction, so the job is saved together with the change that made it necessary.
 //
-// One declaration joins a job's queue, type, payload and id, so the compiler checks the code that adds a job
-// against the code that handles it. A [Queue] is a consumer, and a [Kind] is one type of its jobs:
+// A [Queue] is a consumer that runs jobs, and a [Kind] is one type of job in a queue. You declare a
+// kind once, with its queue, its name, its payload type and its id. The compiler can then check
+// that the code which adds a job matches the code which handles it. For example, this kind expires
+// unpaid orders:
 //
 //	var (
 //		orders = jobs.NewQueue("orders", inbox.Config{})
 //		expire = jobs.Define(orders, "expire", jobs.Spec[Order]{ID: func(o Order) string { return o.ID }})
 //	)
 //
-// Add a job in the transaction that makes it necessary:
+// Add the job in the transaction that creates the order:
 //
 //	added, err := expire.After(30*time.Minute).Add(ctx, tx, order)
 //
-// Give each kind its handler, and list the queue's consumer in [semel.Config]:
+// To run the jobs, give each kind a handler, and list the queue's consumer in [semel.Config]:
 //
 //	consumer := orders.Consumer(expire.Handle(expireOrder))
 //
-// A kind does not name its handler, so a handler can add jobs of its own kind without an initialisation cycle.
-// For a job that calls another service, pass a call of package provider to [Kind.Run]. In tests,
-// inboxtest.Advance lets time pass, and runs the jobs that become due.
+// The handler is not part of the kind's declaration, so a handler can add jobs of its own kind
+// without causing an initialisation cycle.
+//
+// If a job calls another service, declare the call with package provider, and pass it to
+// [Kind.Run]. In tests, inboxtest.Advance simulates the passing of time, and runs the jobs that
+// become due.
 //
 // # Guarantees
 //
-// A job exists only if the transaction that added it commits. Its handler may run several times, but its writes
-// through the given transaction commit once. A job that keeps failing becomes a dead letter, for an operator.
+// A job exists only if the transaction that added it commits. The job's handler may run several
+// times, but the changes that it makes through its transaction are committed only once. A job that
+// keeps failing becomes a dead letter, which Semel keeps for an operator.
 //
-// One id is one job: [Kind.Add] never replaces a job, and reports whether it has added one. But the id of a
-// finished job is remembered only for the queue's [inbox.Config.Retention]. A due job cannot be cancelled.
-// Both mean that a handler should check in your tables that its work is still needed.
+// There is only one job for each id. [Kind.Add] never replaces an existing job, and reports whether
+// it has added a new one.
 //
-// A job never starts early. A process looks for new jobs once a second, so a job can start that much later.
+// A handler should still check in your own tables that its work is needed, for two reasons. First,
+// Semel remembers the id of a finished job only for the queue's [inbox.Config.Retention], after
+// which the job can be added again. Second, a job can no longer be cancelled once it is due.
+//
+// A job never starts early. Each process looks for new jobs once per second, so a job can start up
+// to a second late.
 //
 // # Payloads
 //
-// A payload is stored as JSON, of at most 256 KiB. A value must not silently become zero on that way, so
-// [Define] panics if the payload's type has any of these, at any depth:
+// A payload is stored as JSON, and can have at most 256 KiB. Some Go types silently lose values
+// when they are encoded and decoded. To protect you from that, [Define] panics if the payload type
+// contains any of the following, at any depth:
 //
 //   - An unexported field.
-//   - Two fields with the same JSON key, also through embedded structs.
-//   - An interface such as any, a channel or a function. Use a concrete type or json.RawMessage.
-//   - A marshaler without an unmarshaler.
-//   - An embedded type with a marshaler, such as time.Time, beside other fields. Give that field a name.
+//   - Two fields with the same JSON key, including the fields of embedded structs.
+//   - An interface such as any, a channel, or a function. Use a concrete type or json.RawMessage
+//     instead.
+//   - A type that has a marshaler but no unmarshaler.
+//   - An embedded type that has a marshaler, such as time.Time, next to other fields. Give that
+//     field a name instead of embedding it.
 //
-// A type with its own marshaler and unmarshaler is trusted. If a type has only an unmarshaler, [Kind.Add]
-// decodes each payload, and returns an error if that changes the value. A field with the tag json:"-" is allowed:
-// [Spec] sees its value, and the handler sees zero.
+// Define does not inspect a type that has both its own marshaler and its own unmarshaler. If a type
+// has only an unmarshaler, [Kind.Add] decodes each payload as a test, and returns an error if the
+// result differs from the original value.
+//
+// A field with the tag json:"-" is allowed. The functions of [Spec] see its value, but the handler
+// receives the zero value.
 //
 // # Changing a payload
 //
-// Stored jobs outlive a deploy, and during a rolling deploy old and new processes take each other's jobs.
-// You can add a field, which is zero in older jobs, or remove one.
+// Stored jobs outlive a deploy, and during a rolling deploy old and new processes run each other's
+// jobs. You can safely add a field, which is then zero in older jobs. You can also safely remove a
+// field.
 //
-// Do not rename a JSON key, and do not add one field and remove another at the same time. If a job has a key
-// that its type lacks, and also lacks the key of a field, its handler does not run. The job is treated like one of
-// an unknown kind: it uses no attempt, and waits for a process whose type fits. After [inbox.Retry.MaxAge], a day
-// by default, it becomes a dead letter with the reason unknown_type, which you can replay.
+// Do not rename a JSON key, and do not add one field and remove another in the same deploy. Suppose
+// that you rename the key "id" to "order_id". An older job then has a key that the new type does
+// not have, and also lacks a key that the new type expects. Semel does not run the handler for such
+// a job, but treats it like a job of an unknown kind. The job waits for a process whose payload
+// type matches, which does not count as an attempt. After [inbox.Retry.MaxAge], which is one day by
+// default, the job becomes a dead letter with the reason unknown_type, and you can replay it.
 //
-// A key that omitempty or omitzero has left out counts as missing too. So if a type has such a field, remove
-// other fields only once the jobs that have them have finished. For a larger change, define a new kind, and
-// keep the old one until its jobs have finished. The new kind has new ids, so it does not know the old one's jobs.
-// The same applies if you move a kind to another queue: its stored jobs stay in the old one, and the new one can
-// add them again, with new idempotency keys.
+// A key that was left out because of omitempty or omitzero also counts as missing. So if your type
+// has a field with one of these options, do not remove another field until all jobs that contain
+// that other field have finished.
+//
+// For a larger change, define a new kind, and keep the old kind until its jobs have finished. Each
+// kind has its own ids, so the new kind does not detect that the old kind already has a job for the
+// same work. The same applies if you move a kind to another queue. Its stored jobs stay in the old
+// queue, and the same jobs can be added again in the new queue, where their calls have new
+// idempotency keys.
 //
 // # Tenants and encryption
 //
-// A queue has one schema and one codec, those of the Config that you pass to [NewQueue]. It uses them both to add
-// jobs and to run them. If you know them only at the start of your program, or have a schema for each tenant,
-// do not use package variables. Create the queue and its kinds in a function, and keep them in a struct:
+// A queue uses one database schema and one codec, both when it adds jobs and when it runs them. (A
+// codec is your code that encodes stored payloads, for example to encrypt them.) Both come from the
+// Config that you pass to [NewQueue].
+//
+// If you know the schema or the codec only at startup, or if each tenant has its own schema, do not
+// declare the queue as a package variable. Create the queue and its kinds in a function, and keep
+// them in a struct:
 //
 //	type Billing struct {
 //		Queue  *jobs.Queue
@@ -78,29 +106,38 @@
 //		return &Billing{Queue: q, Charge: jobs.Define(q, "charge", jobs.Spec[Bill]{ID: Bill.JobID})}
 //	}
 //
-// No kind then exists without its schema and codec. Never pass NewQueue a variable that main sets later: the
-// queue keeps the empty value, and its jobs are not encrypted.
+// This way, a kind never exists without its schema and codec. Never pass NewQueue a variable that
+// main sets later, because the queue would keep the empty value, and its jobs would not be
+// encrypted.
 //
-// If you set the schema or the codec only on the result of [Queue.Consumer], [semel.New] refuses that consumer.
-// A queue without a Schema also refuses to add or cancel jobs in the handler of a consumer that has another
-// schema than the default.
+// Semel detects two related mistakes. If you set the schema or the codec only on the result of
+// [Queue.Consumer], [semel.New] returns an error. If a queue has no Schema, adding or cancelling
+// its jobs fails inside the handler of a consumer whose schema is not the default one.
 //
 // # database/sql, GORM and sqlx
 //
-// [Kind.AddSQL] and [Kind.CancelSQL] take a *sql.Tx. With sqlx that is the field Tx of a *sqlx.Tx, and with GORM
-// the Statement.ConnPool of a transaction. A handler gets its own transaction as a *sql.Tx from sqltx.Func, as the
-// example of [Kind.AddSQL] shows. From there, the packages sqltx, gormtx and sqlxtx take it to your repositories.
+// [Kind.AddSQL] and [Kind.CancelSQL] take a *sql.Tx. With sqlx, pass the field Tx of your *sqlx.Tx.
+// With GORM, pass the Statement.ConnPool of your transaction.
+//
+// To receive a *sql.Tx in the handler of a job, use sqltx.Func, as the example of [Kind.AddSQL]
+// shows. The packages sqltx, gormtx and sqlxtx can then pass that transaction to your repositories.
 //
 // # Recurring work
 //
-// For a cron job, set [semel.Consumer.Schedule] on a consumer of its own, and let its handler add one job for each
-// piece of work. Each of those then has its own transaction and retries. A job can also add its successor, if
-// the id has a counter or a cursor.
+// For a cron job, create a separate consumer, and set its [semel.Consumer.Schedule]. Let its
+// handler add one job for each piece of work, such as one job for each invoice. Each piece then has
+// its own transaction and its own retries.
+//
+// A job can also add its own successor. The successor needs a different id, so include a counter or
+// a cursor in the id.
 //
 // # Jobs are timers
 //
-// A job is an [inbox.Timer] of the queue's consumer, with the kind's type and a JSON payload. So operators see it
-// as a timer, and a queue can take over from code that uses [inbox.Timers]. Such a timer runs under any id, if
-// its type is that of a kind. But Add and Cancel find it only if its ID is the type, a colon and the result of
-// [Spec.ID]. If your ids have another form, keep setting and cancelling them with inbox.Timers.
+// Internally, a job is an [inbox.Timer] of the queue's consumer. The timer has the kind's type and
+// a JSON payload. Operators therefore see jobs as timers.
+//
+// A queue can also take over timers that your code has set with [inbox.Timers]. The queue runs any
+// timer whose type matches one of its kinds, whatever the timer's id is. However, Add and Cancel
+// find a timer only if its ID consists of the type, a colon, and the result of [Spec.ID]. If your
+// ids have a different form, continue to set and cancel those timers with inbox.Timers.
 package jobs

@@ -1,32 +1,44 @@
-// Package gormtx takes a handler's transaction to repositories that use GORM.
+// Package gormtx passes a handler's transaction to repositories that use GORM.
 //
-// It is a module of its own, and follows the rules of package [sqltx]. The program calls [Install] at its
-// start, and the handler calls [Plugin.With]. A repository runs its statements on [From], and its own
-// transactions through [Run]. Outside a handler both use the pool, so the same code serves HTTP requests.
+// A write takes effect exactly once only if it uses the handler's transaction. To arrange that,
+// call [Install] at startup, and call [Plugin.With] in the handler. The repository runs its
+// statements on the result of [From], and runs its own transactions with [Run]:
 //
-//	plugin, err := gormtx.Install(db)            // at the start
+//	plugin, err := gormtx.Install(db)            // at startup
 //	ctx = plugin.With(ctx, tx)                   // in a handler of sqltx
 //	err := gormtx.From(ctx, db).Create(&s).Error // in the repository
 //
+// Outside a handler, From and Run use the pool, so the same repository can also serve HTTP
+// requests. This package is a separate module, and the rules of package [sqltx] apply to it too.
+//
 // # GORM's own transactions
 //
-// Replace Begin and Transaction with [Run]. Inside a handler, Begin fails with [gorm.ErrInvalidTransaction].
-// Transaction makes a savepoint there, but it ignores its options, and it cannot undo its writes once its
-// context has ended. A hook can keep using its tx and tx.Transaction.
+// Replace GORM's Begin and Transaction with [Run]. Inside a handler, Begin fails with
+// [gorm.ErrInvalidTransaction]. Transaction creates a savepoint there, but it ignores its options,
+// and it cannot undo its writes once its context has ended. A GORM hook can continue to use its tx
+// argument and tx.Transaction.
 //
-// If a hook or an association fails, the whole Create, Save, Update or Delete is undone, as on a pool. In a
-// handler that takes a savepoint and two round trips, but only if the model has such a hook, or if the write
-// includes an associated row. The AfterCommit callbacks that its hooks have registered are dropped with it.
-// So are those of the writes that a failed Transaction or CreateInBatches undoes.
+// If a hook or an association fails, the whole Create, Save, Update or Delete is undone, just as it
+// is outside a handler. Inside a handler, this requires a savepoint, which costs two round trips.
+// The savepoint is created only if the model has such a hook, or if the write includes an
+// associated row. When a write is undone, the AfterCommit callbacks that its hooks have registered
+// are dropped. The same applies to the writes that a failed Transaction or CreateInBatches undoes.
 //
-// Any other write has no savepoint, so it cannot be undone if a plugin's callback refuses it after its statement.
-// That refusal aborts the transaction, as a failed statement does. If the plugin refuses it before its
-// statement, the rows that the plugin itself has written remain. To go on after either, put the write into [Run].
+// All other writes run without a savepoint, which matters if the callback of a GORM plugin rejects
+// one:
+//
+//   - If the plugin rejects the write after its statement has run, the write cannot be undone. The
+//     transaction is then aborted, as it is after a failed statement.
+//   - If the plugin rejects the write before its statement, any rows that the plugin itself has
+//     written remain.
+//
+// If your handler must continue after either kind of rejection, put the write inside [Run].
 //
 // # Time zones
 //
-// If the connection string of GORM's dialector has a TimeZone, its statements use that zone in a handler
-// too. Give Semel's pool the same TimeZone to save the round trips that set and reset it.
+// If the connection string of GORM's dialector has a TimeZone, GORM's statements use that time zone
+// inside a handler too. Setting and resetting the time zone costs round trips, which you can avoid
+// by giving Semel's pool the same TimeZone.
 package gormtx
 
 import (

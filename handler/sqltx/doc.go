@@ -1,8 +1,8 @@
-// Package sqltx runs handlers that write through database/sql, and takes their transaction to repositories.
+// Package sqltx runs handlers that use database/sql, and passes their transaction to repositories.
 //
-// The handler's *sql.Tx is the transaction of the claim. Writes through GORM,
-// ent, bun, sqlx or sqlc therefore take effect once, if they use it. Writes
-// through the service's own *sql.DB do not.
+// The *sql.Tx that the handler receives is the transaction in which Semel saves the message's id.
+// Writes through GORM, ent, bun, sqlx or sqlc therefore take effect exactly once, as long as they
+// use that transaction. Writes through your service's own *sql.DB have no such guarantee.
 //
 //	h := sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, msg *handler.Message) error {
 //		if _, err := tx.ExecContext(ctx, `INSERT INTO shipments VALUES ($1)`, o.ID); err != nil {
@@ -13,44 +13,51 @@
 //
 // # Repositories
 //
-// The handler puts its transaction into the context with [With]. A repository runs its statements
-// on [From], and its own transactions through [Run]. Outside a handler both use the repository's
-// pool, so the same code serves HTTP requests. The modules gormtx and sqlxtx do this for GORM and sqlx.
+// To let a repository use the transaction, the handler puts it into the context with [With]. The
+// repository runs its statements on the result of [From], and runs its own transactions with [Run]:
 //
 //	ctx = sqltx.With(ctx, db, tx)                          // in the handler
 //	_, err := sqltx.From(ctx, db).ExecContext(ctx, query)  // in the repository
 //
+// Outside a handler, From and Run use the repository's pool, so the same repository can also serve
+// HTTP requests. The modules gormtx and sqlxtx provide the same functions for GORM and sqlx.
+//
 // # Differences from pgx's stdlib
 //
-// Arguments, scanned values, column types, savepoints and server errors are the
-// same as with the driver github.com/jackc/pgx/v5/stdlib. The differences are:
+// Arguments, scanned values, column types, savepoints and server errors behave as they do with the
+// driver [github.com/jackc/pgx/v5/stdlib]. These things are different:
 //
-//   - Commit and Rollback fail the attempt, see [ErrEngineOwnsTx].
-//   - Methods without a context, such as Exec, use the handler's context.
-//   - A statement that pgx cannot send returns pgx's error, not driver.ErrBadConn.
-//   - Tx.Stmt rejects the statements of the service's *sql.DB. Run the query
-//     directly: by default, pgx prepares it once per connection.
-//   - A gorm.Session with PrepareStmt fails the attempt, because GORM would share the
-//     handler's statements with the service. A transaction of the service that prepares the
-//     same query at that moment gets the error too. PrepareStmt in gorm.Config is harmless.
-//   - To scan an array or a range, use a sql.Scanner. Since Go 1.27, stdlib needs none.
+//   - Calling Commit or Rollback makes the attempt fail, because only Semel may end the
+//     transaction. See [ErrEngineOwnsTx].
+//   - Methods that take no context, such as Exec, use the handler's context.
+//   - If pgx cannot send a statement, you receive pgx's error instead of driver.ErrBadConn.
+//   - Tx.Stmt rejects statements that were prepared on your service's *sql.DB. Run the query
+//     directly instead. By default, pgx prepares each query once per connection.
+//   - A gorm.Session with PrepareStmt makes the attempt fail, because GORM would share the
+//     handler's prepared statements with the rest of your service. If another transaction of your
+//     service prepares the same query at that moment, it receives the error too. PrepareStmt in
+//     gorm.Config is harmless.
+//   - To scan an array or a range, you need a sql.Scanner. With Go 1.27 or later, stdlib does not
+//     need one.
 //
 // # Ignored errors
 //
-// If a handler ignores a failed statement, Semel commits nothing. That includes a statement that
-// [From] or [Run] has refused. There are two exceptions.
+// If a statement fails and the handler ignores the error, Semel commits nothing. This includes a
+// statement that [From] or [Run] has rejected. There are two exceptions to this rule.
 //
-// The first is a rollback to a savepoint, as in GORM's Transaction: the handler's other
-// writes are committed. But after a deadlock or a serialization failure, Semel runs the
-// handler again. A successful savepoint keeps its locks until Semel commits, so code that
-// ran as separate transactions can now deadlock.
+// The first exception is a rollback to a savepoint, such as the one in GORM's Transaction method.
+// Semel then commits the handler's other writes. However, if the error was a deadlock or a
+// serialization failure, Semel runs the handler again. Note that the locks taken inside a
+// successful savepoint are held until Semel commits, so code that you used to run as separate
+// transactions can deadlock inside a handler.
 //
-// The second is a call that database/sql rejects without calling its driver:
+// The second exception is a call that database/sql rejects without calling its driver. That happens
+// in these cases:
 //
-//   - The handler passed a context of its own, which had already ended.
+//   - The handler has passed a context of its own, and that context has already ended.
 //   - The *sql.Stmt is closed, or belongs to another *sql.DB.
 //   - The name of a sql.NamedArg is invalid.
 //
-// Semel cannot see these errors. Unless the handler returns them, its other
-// writes are committed.
+// Semel cannot see these errors. If the handler does not return them, Semel commits the handler's
+// other writes.
 package sqltx

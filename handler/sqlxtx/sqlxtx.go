@@ -1,11 +1,14 @@
-// Package sqlxtx takes a handler's transaction to repositories that use sqlx.
+// Package sqlxtx passes a handler's transaction to repositories that use sqlx.
 //
-// It is a module of its own, and follows the rules of package [sqltx]. The handler calls [With].
-// A repository runs its statements on [From], and its own transactions through [Run]. Outside a
-// handler both use the pool, so the same code serves HTTP requests.
+// A write takes effect exactly once only if it uses the handler's transaction. To arrange that, the
+// handler puts its transaction into the context with [With]. The repository runs its statements on
+// the result of [From], and runs its own transactions with [Run]:
 //
 //	ctx = sqlxtx.With(ctx, db, tx)                         // in a handler of sqltx
 //	err := sqlxtx.From(ctx, db).GetContext(ctx, &s, query) // in the repository
+//
+// Outside a handler, From and Run use the pool, so the same repository can also serve HTTP
+// requests. This package is a separate module, and the rules of package [sqltx] apply to it too.
 package sqlxtx
 
 import (

@@ -1,51 +1,62 @@
-// Package replication lets a relay follow PostgreSQL's log instead of polling.
+// Package replication lets an outbox relay find new events in PostgreSQL's write-ahead log (WAL),
+// instead of polling the outbox table.
 //
-// A commit then reaches the relay at once, without a wake-up from its writer:
+// The relay then learns of each commit immediately, even if the program that wrote the event does
+// not wake it up. To enable this, set the relay's Engine:
 //
 //	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{Engine: replication.Engine{}})
 //
 // # Guarantees
 //
-// They are those of [outbox.Relay]. The log only names the new events. The relay
-// loads each row by its id, so it never publishes an invisible or discarded event.
+// The guarantees are the same as for any [outbox.Relay]. The relay uses the log only to learn the
+// ids of new events. It then loads each event from the table, so it never publishes an event that
+// is not yet visible or that has been discarded.
 //
-// The relay polls at its start, after its shards have changed, and while it has a
-// backlog. It also polls while the log is unavailable or lags, and after a
-// transaction with more than 1,000 events. [outbox.Stats] shows the current source.
+// The relay still polls in these situations:
 //
-// The engine shortens the delay of events, and does not raise the throughput. The
-// updates that mark rows as published limit the relay, with or without the engine. A server without
-// a free core drains a backlog slower with the engine, because it also decodes those updates.
+//   - At startup, and after its shards (its share of the outbox) have changed.
+//   - While it has a backlog of events.
+//   - While the log is unavailable or is lagging.
+//   - After a transaction that has written more than 1,000 events.
+//
+// [outbox.Stats] shows whether the relay is currently polling or reading the log.
+//
+// This engine publishes events sooner, but it does not increase throughput. With or without it, the
+// relay is limited by the updates that mark events as published. The server also has to decode
+// those updates for replication, so a server without a free core works through a backlog more
+// slowly with this engine.
 //
 // # Requirements
 //
-// The server needs wal_level = logical, or from PostgreSQL 19 on at least replica. The role
-// needs the REPLICATION attribute. The engine creates a publication of the outbox's inserts. If the
-// role lacks permission to do that, the relay logs the necessary statements, and which roles can run
-// them.
+// If one of the following requirements is not met, the relay logs the problem, falls back to
+// polling, and tries again later.
 //
-// Each relay uses one more connection and a temporary slot, which ends with that
-// connection. A relay takes no slot unless two slots and two WAL senders remain
-// free for standbys and backups. It takes none while synchronous_standby_names
-// contains "*", because the server would count the relay as a standby. If the "*"
-// appears later, the server at once takes the relay's last confirmation for that of
-// a standby. So a relay never confirms a commit that still waits for a real standby.
+//   - The server needs wal_level = logical. From PostgreSQL 19 on, replica is sufficient.
+//   - The relay's role needs the REPLICATION attribute.
+//   - The engine creates a publication for the inserts into the outbox. The role that creates it
+//     must own the outbox table, and needs CREATE on the database. If the relay's role lacks these
+//     privileges, the relay logs the necessary statements, and the roles that can run them.
+//   - Each relay uses one additional connection, and a temporary replication slot that is dropped
+//     when that connection closes. A relay creates its slot only if two slots and two WAL senders
+//     remain free for standbys and backups.
+//   - The setting synchronous_standby_names must not contain "*", because the server would then
+//     count the relay as a standby.
 //
-// If a requirement is missing, the relay logs it, polls, and tries again.
+// A "*" can also appear while the relay is running, for example in Patroni's strict mode. The relay
+// then gives up its slot and polls. However, the server immediately treats the relay's last
+// confirmation as the confirmation of a standby. To make that harmless, a relay never confirms a
+// commit that is still waiting for a real standby.
 //
-// The role that creates the publication must own the outbox, and needs CREATE on the database. If a
-// "*" appears while the relay runs, as in Patroni's strict mode, the relay gives up its slot and
-// polls.
-//
-// After a restart, a restore or a failover, the relay reads the table and creates a new slot.
-// Creating a slot waits until all running write transactions have ended.
+// After a restart, a restore or a failover, the relay reads the table, and creates a new slot.
+// PostgreSQL finishes creating a slot only when all running write transactions have ended.
 //
 // # Retained WAL
 //
-// A stopped relay, a failed event and an unavailable broker retain no WAL. The
-// server drops the slot of a frozen relay after a minute, or after a shorter
-// wal_sender_timeout.
+// A stopped relay, a failed event or an unavailable broker does not make the server retain WAL. If
+// a relay freezes, the server drops its slot after a minute, or after wal_sender_timeout if that is
+// shorter.
 //
-// An open writing transaction makes every logical slot retain the WAL since its
-// start. Set max_slot_wal_keep_size to bound that: the relay replaces a lost slot.
+// While a write transaction is open, every logical slot retains all WAL since the beginning of that
+// transaction. You can limit this with max_slot_wal_keep_size. If the relay's slot is lost because
+// of that limit, the relay creates a new one.
 package replication
