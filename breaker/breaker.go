@@ -23,9 +23,15 @@
 // [Config.IsFailure] decides which errors are its fault. The following table shows how each result
 // affects a closed breaker, and how it affects the breaker if the call was a probe:
 //
-//	closed     admits all calls; consecutive Failures or Refusals open it
-//	open       rejects all calls until RetryIn has passed
-//	half-open  admits one probe: a response closes it, a failure reopens it for longer
+//	result                 while closed           as a probe
+//	response               resets the counts      closes
+//	failure                counts                 opens
+//	credentials refused    counts separately      opens if refusals opened it, else closes
+//	rate limit             none                   admits the next probe
+//	cancelled by caller    none                   admits the next probe
+//	caller's deadline      counts after Patience  opens
+//	panic, Goexit          none                   opens
+//	never returns          none                   admits the next probe after TrialTimeout
 //
 // The following errors give no information about the dependency, so they have the same effect as
 // "cancelled by caller":
