@@ -15,7 +15,7 @@
 //
 //   - A closed breaker allows all calls. It opens after [Config.Failures] failures in a row, or
 //     after the credentials have been rejected [Config.Refusals] times in a row.
-//   - An open breaker rejects all calls until the time in RetryIn has passed.
+//   - An open breaker rejects all calls for the time that [Breaker.RetryIn] returns.
 //   - A half-open breaker allows one probe. If the probe receives a response, the breaker closes.
 //     If the probe fails, the breaker opens again for a longer time.
 //

@@ -1,10 +1,15 @@
-// Package inboxtest tests consumers on a real database, without a broker.
+// Package inboxtest tests your consumers with a real database, but without a broker.
 //
-// [Deliver] gives a consumer one message, and [Drain] runs the jobs that follow. [Advance] lets time
-// pass, such as three days, and runs the jobs that become due. [Fire] handles a single inbox.Timer without
-// waiting for its time. The test then looks at its tables.
+// These functions run your handlers, after which your test can inspect its tables:
 //
-// [Check] tests that a handler keeps its effect under retries, concurrency and lost connections:
+//   - [Deliver] passes one message to a consumer.
+//   - [Drain] runs the jobs that the message has caused.
+//   - [Advance] simulates the passing of time, such as three days, and runs the jobs that become
+//     due.
+//   - [Fire] handles a single inbox.Timer without waiting until it is due.
+//
+// [Check] goes further. It tests that a handler has the same effect despite retries, concurrency
+// and lost connections:
 //
 //	func TestShip(t *testing.T) {
 //		db := inboxtest.Database(t, `CREATE TABLE shipments (order_id bigint)`)
@@ -15,28 +20,31 @@
 //
 // # Mistakes
 //
-// [Check] stops at the first mistake and names the remedy. It finds a handler that:
+// [Check] stops at the first mistake that it finds, and explains how to fix it. It detects a
+// handler that does any of the following:
 //
-//   - writes outside its transaction
-//   - calls a service in its transaction, see [Calls]
-//   - depends on the order of messages with different keys
-//   - loses an update
-//   - keeps state in memory between attempts
-//   - ignores a failed statement, except one that it runs with defer, as a cleanup
-//   - has another effect in a batch, see [Check]
+//   - It writes outside its transaction.
+//   - It calls another service inside its transaction. See [Calls].
+//   - It depends on the order of messages that have different keys.
+//   - It loses an update when two messages are handled at the same time.
+//   - It keeps state in memory between attempts.
+//   - It ignores a failed statement, unless that statement is a cleanup that runs with defer.
+//   - It has a different effect when it runs in a batch. See [Check].
 //
 // # Server
 //
-// [Database] uses the PostgreSQL server of DATABASE_URL. The separate module
-// github.com/semel-go/semel/inbox/inboxtest/embedded starts a server if that
-// variable is not set:
+// [Database] uses the PostgreSQL server in the environment variable DATABASE_URL. If you do not
+// have a server, the separate module [github.com/semel-go/semel/inbox/inboxtest/embedded] starts
+// one when that variable is not set:
 //
 //	db := inboxtest.DatabaseOn(t, embedded.URL(t), tables)
 //
 // # Limits
 //
-// A check covers only the given messages and queries. Choose messages that touch
-// the same rows, such as two payments into one account. It tries one other order,
-// not all orders. Retries from the inbox table, and batches, run without injected faults.
-// Statements that bypass [DB.Pool] are invisible.
+//   - A check covers only the messages and queries that you give it. Choose messages that change
+//     the same rows, such as two payments into one account.
+//   - A check tries one alternative order of the messages, and not every possible order.
+//   - A check injects no faults into batches, or into retries of messages that are stored in the
+//     inbox table.
+//   - A check cannot see statements that do not go through [DB.Pool].
 package inboxtest

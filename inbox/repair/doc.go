@@ -1,6 +1,7 @@
-// Package repair replays or discards a dead letter, and erases one person's data. It needs no handler.
+// Package repair replays or discards a dead letter, and erases the data of one person. It works
+// without the consumer's handler.
 //
-// Operators use the command semel or the console, which also replay many dead letters at once. Use this
-// package in your own tools, and to erase payloads that a codec has encoded. Package dlq lists the dead
-// letters.
+// Operators normally use the command semel or the console, which can also replay many dead letters
+// at once. Use this package to build your own tools, or to erase payloads that your codec has
+// encoded. To list the dead letters, use [github.com/semel-go/semel/dlq].
 package repair

@@ -1,32 +1,39 @@
-// Package semelmill is for a service that keeps its Watermill router. Other services give their
-// consumer a source. The package's middleware passes each message through an inbox, so that the
-// writes of a Watermill handler take effect once.
+// Package semelmill is a middleware for Watermill's router. It passes each message through a Semel
+// consumer, so that the database changes of a Watermill handler take effect only once.
 //
-// A [Bridge] joins one handler of the router with one consumer of a semel.Service:
+// Use this package if you want to keep your Watermill router. Otherwise it is simpler to give your
+// consumer one of Semel's own sources.
+//
+// A [Bridge] connects one handler of the router to one consumer of a semel.Service:
 //
 //	bridge := semelmill.New(semelmill.Config{})
 //	router.AddConsumerHandler("shipping", "orders", subscriber, ship).AddMiddleware(bridge.Middleware)
 //
-// The consumer's handler calls [Bridge.Handle], and [Bridge.Run] is a task of the service.
-// docs/guides/watermill.md has the complete code.
+// The consumer's handler must call [Bridge.Handle], and the service must run [Bridge.Run] as one of
+// its tasks. docs/guides/watermill.md has the complete code.
 //
 // # Set up the subscriber
 //
-// The middleware cannot see a subscriber's settings, and some defaults lose messages:
+// Some default settings of Watermill's subscribers can lose messages, and the middleware cannot
+// check those settings. Configure your subscriber as follows:
 //
-//   - NATS needs nats.ManualAck in JetStream.SubscribeOptions. Otherwise the client acknowledges
-//     each message for which Watermill stops waiting.
-//   - RabbitMQ needs [NewAMQPMarshaler], and NoRequeueOnNack must be false.
-//   - Kafka needs a ConsumerGroup, and sarama.OffsetOldest in Consumer.Offsets.Initial.
+//   - For NATS, add nats.ManualAck to JetStream.SubscribeOptions. Otherwise the client acknowledges
+//     every message for which Watermill has stopped waiting.
+//   - For RabbitMQ, use [NewAMQPMarshaler], and leave NoRequeueOnNack false.
+//   - For Kafka, set a ConsumerGroup, and set Consumer.Offsets.Initial to sarama.OffsetOldest.
 //
 // # Ids
 //
-// A message's id is its UUID. Without one, the id comes from the metadata, by the rules of
-// [handler.Message.ReadHeaders]. Without either, the message becomes a bad_id dead letter, unless the
-// inbox has a Config.ID. The fingerprint covers only the payload: the message has no Type.
+// Semel uses a message's UUID as its id. If the UUID is empty, Semel looks for an id in the
+// metadata, following the rules of [handler.Message.ReadHeaders]. If there is no id there either,
+// the message becomes a dead letter with the reason bad_id, unless you have set inbox.Config.ID.
+//
+// The message has no Type, so its fingerprint, with which Semel detects a known id with different
+// content, covers only the payload.
 //
 // # Not guaranteed
 //
-// The subscriber stays Watermill's. So Semel cannot renew a lease or stop fetching, reports no backlog,
-// and does not rewind Kafka's offsets after the database has lost commits.
+// Watermill still controls the subscriber. Semel therefore cannot extend a message's lease in the
+// broker, stop fetching messages, or report the broker's backlog. It also cannot rewind Kafka's
+// offsets after the database has lost commits.
 package semelmill

@@ -1,17 +1,18 @@
 // Package otel reports Semel's traces and metrics to OpenTelemetry.
 //
-// It is a module of its own; use it in the same version as Semel. It follows version 1.45 of the
-// semantic conventions for messaging, which are not stable yet. It imports only the OpenTelemetry
-// API, so your program sets up the SDK.
+// This package is a separate module. Use the same version of it as of Semel. It follows version
+// 1.45 of the semantic conventions for messaging, which are not stable yet. It imports only the
+// OpenTelemetry API, so your program must set up the SDK.
 //
 //	tel, err := semelotel.New(semelotel.Config{System: "kafka"})
 //	service, err := semel.New(pool, semel.Config{Consumers: consumers, Relays: relays, Telemetry: tel})
 //	err = tel.Writer(outbox.Writer{}).Write(ctx, tx, event)
 //
-// That reports all consumers, their gates and all relays. A service does not know the other
-// breakers that your handlers use: pass them to [Telemetry.AddBreaker] or [Telemetry.AddBreakers].
+// This reports all consumers of the service, the circuit breakers in their Config.Gates, and all
+// relays. If your handlers use other breakers, the service cannot find them, so pass them to
+// [Telemetry.AddBreaker] or [Telemetry.AddBreakers].
 //
-// Without a service, connect each part yourself:
+// If you do not use a semel.Service, connect each part yourself:
 //
 //	in, err := inbox.New(pool, "shipping", ship, inbox.Config{Tracer: tel, Observer: tel})
 //	tel.AddConsumer(in)
@@ -20,7 +21,8 @@
 //
 // # Traces
 //
-// One trace follows an event from its producer through all consumers:
+// One trace follows an event from its producer through all of its consumers. The following tree
+// shows the spans on the left, and what creates them on the right:
 //
 //	create order              Writer
 //	├─ send order             Publisher, for each attempt
@@ -30,45 +32,53 @@
 //	      ├─ prepare shipping the call of a handler.Prepared
 //	      └─ create parcel    and so on
 //
-// A process span links to the producer's span. It is also a child of the producer's span, unless the
-// caller of Process or Store has a span, or [Config.NewTraces] is set. The destination of an event is
-// its aggregate type.
+// A process span always has a link to the producer's span. It is also a child of the producer's
+// span, unless the caller of Process or Store has a span of its own, or [Config.NewTraces] is set.
+// An event's aggregate type is reported as its destination.
 //
-//   - A duplicate has a process span without children. The semel.outcome attribute names each outcome.
-//   - A failed attempt adds the span event attempt_failed, and a dead letter adds dead_lettered.
-//     The error.type of a dead letter is its reason.
-//   - A stored webhook, a retry from the inbox or a replay has a new process span, with semel.message.stored.
-//     Without a producer's span, or with NewTraces, the new span is a child of the process span that stored
-//     the message. In those two cases, the replay of a message that was never stored starts a new trace.
+//   - The attribute semel.outcome contains the outcome of each message. A duplicate has a process
+//     span without children.
+//   - A failed attempt adds the span event attempt_failed, and a dead letter adds the span event
+//     dead_lettered. For a dead letter, error.type contains the reason.
+//   - A message that is handled from the inbox table has a new process span, with the attribute
+//     semel.message.stored. This applies to stored webhooks, later retries and replays. If there is
+//     no producer's span, or NewTraces is set, the new span is a child of the process span that
+//     stored the message. In those two cases, the replay of a message that was never stored starts
+//     a new trace.
 //   - In a batch, each message keeps its own trace. A [handler.BatchFunc] runs in a batch span,
-//     which links to all handle spans. Write its events with [handler.ContextOf].
-//     A [handler.Queued] runs in its handle span, and its statements are sent in a batch span.
-//   - An event that a handler writes without a [Writer] continues the trace from the handle span.
+//     which links to the handle spans of all its messages. To write an event in a message's trace,
+//     use the context from [handler.ContextOf]. A [handler.Queued] runs in its handle span, and its
+//     statements are sent in a batch span.
+//   - If a handler writes an event without a [Writer], the event continues the trace from the
+//     handle span.
 //   - A trace also continues through timers.
 //
-// A process span and its metrics name the consumer in semel.consumer.name. They have
-// messaging.consumer.group.name only for a delivery from a kafka.Source, where it is the consumer
-// group. A stored message, a call of Process and other transports have no group.
+// A process span and its metrics have the consumer's name in the attribute semel.consumer.name. For
+// a delivery from a kafka.Source, they also have the consumer group in
+// messaging.consumer.group.name. That attribute is absent for stored messages, for calls of
+// Process, and for other transports.
 //
-// Only the W3C headers traceparent and tracestate are propagated, whatever the global
-// propagator is. If a CloudEvent has a traceparent of its own, the process span links to it. If the
-// W3C header is missing, that traceparent takes its place.
+// Only the W3C headers traceparent and tracestate are propagated, regardless of your global
+// propagator. If a CloudEvent has its own traceparent, the process span links to it. If the W3C
+// header is missing, the CloudEvent's traceparent is used instead.
 //
-// Spans carry a message's id, type, correlation id and size. They never carry its payload,
-// key or headers, or the text of an error. The error.type attribute is panic, permanent,
-// unavailable, timeout, canceled, database or _OTHER.
+// Spans contain a message's id, type, correlation id and size. They never contain its payload, key
+// or headers, or the text of an error. The attribute error.type has one of the values panic,
+// permanent, unavailable, timeout, canceled, database and _OTHER.
 //
 // # Metrics
 //
-// The metrics of the conventions need a service, [inbox.Config.Tracer] or [Telemetry.Publisher]:
+// The following metrics come from the semantic conventions. They are reported only if you use a
+// semel.Service, [inbox.Config.Tracer] or [Telemetry.Publisher]:
 //
 //   - messaging.process.duration
 //   - messaging.client.consumed.messages
 //   - messaging.client.sent.messages
 //   - messaging.client.operation.duration
 //
-// The others equal those of the module telemetry/prometheus, whose documentation explains
-// their labels and bounds. Destinations are bounded like aggregate types.
+// The remaining metrics are the same as in the module telemetry/prometheus, whose documentation
+// explains their labels and limits. The number of distinct destinations is limited in the same way
+// as the number of aggregate types.
 //
 //   - semel.consumer.messages{consumer,outcome}: Messages by outcome.
 //   - semel.consumer.failed_attempts{consumer}: Failed attempts.

@@ -1,27 +1,29 @@
-// Package prometheus exports the metrics of consumers, relays, breakers and the database's
-// backlogs to Prometheus.
+// Package prometheus exports Semel's metrics to Prometheus. They cover consumers, relays, circuit
+// breakers, and the backlogs of messages and events in the database.
 //
-// It is a module of its own; use it in the same version as Semel. The file dashboard.json is a
-// Grafana dashboard, and alerts.yml has alert rules.
+// This package is a separate module. Use the same version of it as of Semel. Its folder also
+// contains a Grafana dashboard in dashboard.json, and alerting rules in alerts.yml.
 //
 //	collector, err := semelprom.New(semelprom.Config{Backlog: pool})
 //	prometheus.MustRegister(collector)
 //	service, err := semel.New(pool, semel.Config{Consumers: consumers, Relays: relays, Telemetry: collector})
 //
-// That reports all consumers, their gates and all relays. A service does not know the other
-// breakers that your handlers use: pass them to [Collector.AddBreaker] or [Collector.AddBreakers].
-// For those of an HTTP transport, call collector.AddBreakers(transport.Stats).
+// This reports all consumers of the service, the circuit breakers in their Config.Gates, and all
+// relays. If your handlers use other breakers, the service cannot find them, so pass them to
+// [Collector.AddBreaker] or [Collector.AddBreakers]. For the breakers of an HTTP transport, call
+// collector.AddBreakers(transport.Stats).
 //
-// Without a service, set the collector as [inbox.Config.Observer], and call
-// [Collector.AddConsumer] and [Collector.AddRelay]. Do the same if the service's Telemetry
-// is OpenTelemetry, and you want Prometheus beside its traces.
+// If you do not use a semel.Service, set the collector as [inbox.Config.Observer], and call
+// [Collector.AddConsumer] and [Collector.AddRelay]. Do the same if your service's Telemetry is
+// OpenTelemetry, and you want Prometheus metrics in addition to its traces.
 //
-// The commands "semel console" and "semel relay" serve these metrics with -metrics-listen,
-// together with those of Go and of the process.
+// With the flag -metrics-listen, the commands "semel console" and "semel relay" serve these
+// metrics, together with the standard metrics of Go and of the process.
 //
 // # Metrics
 //
-// A name that ends in _total is a counter. The duration is a histogram. The others are gauges.
+// A metric whose name ends in _total is a counter. The duration is a histogram, and all other
+// metrics are gauges.
 //
 //   - semel_consumer_duration_seconds{consumer,outcome}: Time from a message's first worker to its outcome.
 //   - semel_consumer_messages_total{consumer,outcome}: Messages by outcome.
@@ -66,73 +68,86 @@
 //   - semel_consumer_refused_webhooks_total{consumer,status}: Webhook requests that did not get status 200.
 //   - semel_api_requests_total{api,outcome}: Requests to an API with idempotency keys, by outcome.
 //
-// The causes of a pause are database, dependency, stalled and too_old. The causes lost_commits
-// and operator have a series only while they last. A stored message is ready, taken (by a
-// worker), delayed or blocked (parked, or behind its key). An event is pending, waiting
-// (for a retry) or quarantined.
+// The labels have these values:
 //
-// A message with the outcome stored counts again with its final outcome. The duration includes
-// quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. When a breaker opens, Semel
-// may refund failed attempts: it no longer counts those that the outage explains. A counter cannot fall, so
-// the counter of failed attempts keeps its value until the new failures exceed the refunded ones.
+//   - The cause of a pause is database, dependency, stalled or too_old. There are two further
+//     causes, lost_commits and operator, which have a series only while the pause lasts.
+//   - The state of a stored message is ready, taken (by a worker), delayed or blocked. A blocked
+//     message is either a dead letter that blocks its key, or is waiting behind another message
+//     with its key.
+//   - The state of an event is pending, waiting (for a retry) or quarantined.
 //
-// Requests are reported once the Run of their idempotency.Keys has started as a task of the
-// service. The outcome is "ran" for a commit, whatever its status, and "repeated" for a stored
-// response. Any other 4xx is "refused". A 5xx, a panic, or work that a disconnect has ended is "failed".
+// A message with the outcome "stored" is counted a second time when it reaches its final outcome.
+// The duration includes the quick attempts in memory and the COMMIT. It is not measured for
+// [inbox.Inbox.Store].
+//
+// When a breaker opens, Semel may refund failed attempts, which means that it stops counting the
+// attempts that the outage has caused. A Prometheus counter cannot decrease, so the counter of
+// failed attempts then stays at its value until the new failures exceed the refunded ones.
+//
+// Requests to your API are reported once the Run method of their idempotency.Keys has started as a
+// task of the service. The outcome is "ran" if the handler's transaction was committed, whatever
+// the status of the response. It is "repeated" if a stored response was sent, and "refused" for any
+// other 4xx. It is "failed" for a 5xx, for a panic, and if the work ended because the client
+// disconnected.
 //
 // # Backlogs
 //
-// Every process with [Config.Backlog] reports the same backlogs, so combine them with max,
-// never with sum. One such process for each database is enough.
+// Every process that has [Config.Backlog] reports the same backlogs, so combine their series with
+// max, and never with sum. One such process for each database is enough.
 //
-// A scrape uses one connection, and concurrent scrapes share its reads. Each count stops at
-// 100,000 rows, except that of indexed dead letters. The table's counts are then lower
-// bounds, and those of 0 are left out. If a read fails, semel_backlog_up is 0 and the table
-// has no other series.
+// A scrape uses one database connection, and concurrent scrapes share the same reads. Counting
+// stops at 100,000 rows, except for dead letters that can be counted through an index. If a count
+// reaches that limit, the counts of its table are lower bounds, and counts of 0 are omitted. If a
+// table cannot be read, semel_backlog_up is 0, and the table has no other series.
 //
-// An event is pending until its row is marked as published. If Debezium publishes the events,
-// mark them, or the SemelEventsNotPublished alert fires.
+// An event is pending until its row is marked as published. If Debezium publishes your events, you
+// must mark them, or the alert SemelEventsNotPublished fires.
 //
 // # Concerns
 //
-// The semel_concerns metric has a series for each problem that the console shows as requiring action,
-// and that fails "semel check". Its subject is a consumer's name, or "outbox". The series
-// ends with the problem. If semel_backlog_up{table="concerns"} is 0, concerns may be missing.
+// A concern is an issue that requires action by an operator. The console shows such issues under
+// "Action required", and they make "semel check" fail. The metric semel_concerns has one series for
+// each of them, which disappears when the issue is resolved. Its label subject is a consumer's
+// name, or "outbox". If semel_backlog_up{table="concerns"} is 0, some concerns may be missing.
 //
-// A consumer has no semel_backlog_consumer_up if it is retired, records no activity, or never
-// calls Run or Work. It has no semel_backlog_broker_lag unless a running process counts its broker.
+// A consumer has no series in semel_backlog_consumer_up if it is retired, if it records no
+// activity, or if it never calls Run or Work. It has a series in semel_backlog_broker_lag only
+// while a running process counts the messages in its broker.
 //
 // # Alerts
 //
-// If every message fails, the alert of alerts.yml fires within 5 minutes, provided that Prometheus
-// scrapes at least once a minute. If a consumer stops, its alerts keep firing until it runs again or
-// an operator retires it. SemelOtherConcern covers the kinds of concern that are newer than your
-// copy of the file.
+// If every message fails, an alert from alerts.yml fires within 5 minutes, provided that Prometheus
+// scrapes at least once a minute. If a consumer stops, its alerts keep firing until it runs again
+// or an operator retires it. The alert SemelOtherConcern covers any kinds of concern that were
+// added to Semel after you copied the file.
 //
-// A second group of rules needs the metrics of your own process. It covers stuck handlers, open
-// breakers, failing purges, bursts of dead letters, and pauses during an outage of the database.
+// A second group of rules needs the metrics of your own service's process. Those rules cover stuck
+// handlers, open breakers, failing purges, bursts of dead letters, and pauses during an outage of
+// the database.
 //
-// If Semel does not know a value, it omits the series, because a 0 would look like good news. If a
-// table cannot be read, its alerts resolve, and SemelBacklogUnreadable fires after 5 minutes. If no
-// process reports backlogs, SemelBacklogMissing fires.
+// If a value is unknown, Semel omits the series, because a 0 would suggest that all is well. So if
+// a table cannot be read, its alerts resolve, and SemelBacklogUnreadable fires after 5 minutes
+// instead. If no process reports backlogs, SemelBacklogMissing fires.
 //
 // # Alerts with many accounts
 //
-// A circuit breaker can stand for one account or for a whole provider, so the alerts treat each
-// outage as critical. If you have thousands of accounts, one of them may always be down. For such a
-// consumer, you can append this to the expression of SemelConsumerWaits. An outage then alerts only
-// while the consumer handles nothing:
+// A circuit breaker can guard one account or a whole provider, so the alerts treat every outage as
+// critical. If you call a provider for thousands of accounts, one of them may always be down. For
+// such a consumer, you can append the following to the expression of SemelConsumerWaits. The alert
+// then fires for an outage only while the consumer is processing no messages at all:
 //
 //	unless on (job, consumer, kind) label_replace(
 //	  sum by (job, consumer) (rate(semel_consumer_messages_total{consumer="billing", outcome="processed"}[5m])) > 0,
 //	  "kind", "outage", "", "")
 //
-// This needs the metrics of your own process, in the same job. SemelAccountsWait still warns after
-// an hour.
+// This expression needs the metrics of your own service's process, in the same Prometheus job.
+// SemelAccountsWait still warns you after an hour.
 //
 // # Labels
 //
-// No label comes from a consumed message. The first 200 aggregate types, breakers and
-// consumers with a backlog keep their names. Later ones share the value "(others)". Such
-// breakers have a state but no counters.
+// No label value comes from a consumed message. To limit the number of series, only the first 200
+// aggregate types, breakers, and consumers with a backlog are reported under their own names. Any
+// further ones share the label value "(others)". For those breakers, only the state is reported,
+// and no counters.
 package prometheus

@@ -1,6 +1,9 @@
-// Package transporttest is the conformance suite for sources and publishers. It
-// has one subtest for each rule of the contract in package handler. A failing
-// subtest prints its rule.
+// Package transporttest is a conformance test suite for sources and publishers. Use it if you
+// connect Semel to a broker that it does not support yet.
+//
+// The suite has one subtest for each rule that package handler sets for sources and publishers. A
+// subtest that fails prints the rule that was broken. This example runs the suite for the in-memory
+// queue:
 //
 //	func TestConformance(t *testing.T) {
 //		t.Parallel()
@@ -16,10 +19,11 @@
 //		}, transporttest.Features{Ordered: true, Abort: true})
 //	}
 //
-// Leave unsupported [Features] unset. Subtests that need them are skipped and
-// name the missing feature. Features also takes the limits of a broker, to which the subtests adapt.
-// docs/guides/sources.md shows how to write a source.
+// In [Features], set only the features that your transport supports. A subtest that needs another
+// feature is skipped, and reports which feature is missing. Features also describes the limits of
+// your broker, and the subtests stay within them. docs/guides/sources.md shows how to write a
+// source.
 //
-// The suite does not detect leaked goroutines. Use goleak.VerifyTestMain in
-// your package. The suite's [Sink] is exported for a transport's own tests.
+// The suite does not detect leaked goroutines, so use goleak.VerifyTestMain in your package. You
+// can also use the suite's [Sink] in your transport's own tests.
 package transporttest

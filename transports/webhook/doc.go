@@ -1,6 +1,8 @@
-// Package webhook receives and sends signed HTTP callbacks. A [Handler]
-// verifies the raw request, stores it in the inbox, and responds. A [Publisher]
-// signs and posts events.
+// Package webhook receives and sends signed webhooks.
+//
+// A [Handler] receives webhooks. It verifies the signature of each request, stores the webhook in a
+// consumer's inbox table, and responds to the provider. A [Publisher] signs events, and posts them
+// to another service. This example receives webhooks from Stripe:
 //
 //	in, err := inbox.New(pool, "billing", h, inbox.Config{})
 //	...
@@ -8,123 +10,144 @@
 //	...
 //	http.Handle("POST /webhooks/stripe", hook)
 //
-// A [Preset], such as [Stripe], describes one provider's signature and message format.
+// A [Preset], such as [Stripe], describes the signature and the message format of one provider.
 //
-// Providers send duplicates, send out of order, and time out after seconds. The
-// handler therefore responds as soon as the message is stored, usually within
-// milliseconds. A worker (inbox.Inbox.Work or inbox.Inbox.Run) then handles the
-// message once, however often it was sent. To handle it while the provider
-// waits, set [Config.Accept].
+// Providers send webhooks more than once and out of order, and wait only a few seconds for a
+// response. The Handler therefore responds as soon as the message is stored, which usually takes
+// milliseconds. The consumer then processes the message once, however often it was sent. For that,
+// the consumer must be running, in a semel.Service or through inbox.Inbox.Work or inbox.Inbox.Run.
+// If you want to process the message while the provider is waiting, set [Config.Accept].
 //
 // # Order of checks
 //
-// Cheap checks that need no trust come first:
+// The Handler takes the following steps for each request. It begins with the checks that are cheap
+// and do not require trusting the sender:
 //
-//  1. A read deadline is set, so that a slow sender cannot hold resources, even
-//     after a rejection.
-//  2. Method, content encoding, content type, declared length. A compressed body is
-//     rejected, because providers do not specify which form they sign.
-//  3. The body, up to [Config.MaxBody].
-//  4. The signature, compared in constant time. An unauthenticated body is not
-//     parsed, with the exceptions below.
-//  5. The signed time, in both directions. This follows the signature check, so
-//     that only authenticated senders learn about clock skew.
-//  6. Id, type and key, as the preset defines them. A verified body that cannot
-//     be parsed continues without an id.
-//  7. [Config.RequireLive], [Config.StripeSandbox] and [Config.Types], for each event.
-//  8. Storing, until [Config.Timeout], even if the provider disconnects.
+//  1. It sets a read deadline, so that a slow sender cannot tie up resources, even after its
+//     request has been rejected.
+//  2. It checks the method, the content encoding, the content type and the declared length. It
+//     rejects a compressed body, because providers do not specify whether they sign the compressed
+//     or the uncompressed form.
+//  3. It reads the body, up to [Config.MaxBody].
+//  4. It verifies the signature, with a constant-time comparison. Apart from the exceptions below,
+//     the body is not parsed before this step.
+//  5. It checks that the signed time is neither too old nor too far in the future. This comes after
+//     the signature, so that only authenticated senders learn about differences between the clocks.
+//  6. It reads the id, the type and the key, as the preset defines them. If a verified body cannot
+//     be parsed, the message continues without an id.
+//  7. It filters each event according to [Config.RequireLive], [Config.StripeSandbox] and
+//     [Config.Types].
+//  8. It stores the message. This continues until [Config.Timeout], even if the provider
+//     disconnects.
 //
-// [Adyen] signs single fields, so its body is parsed before it is verified, up to
-// 1,000 items. [MollieClassic] has no signature, and parses the query for its token.
-// With [Custom], the function Verify decides what is parsed.
+// There are three exceptions to the fourth step. [Adyen] signs individual fields, so its body, with
+// up to 1,000 items, is parsed before it is verified. [MollieClassic] has no signature, and parses
+// the URL's query to find its token. With [Custom], your function Verify decides what is parsed.
 //
 // # Several events in one request
 //
-// A request of [GoCardless], [Adyen] or [Custom] can hold several events. Each
-// becomes a message of its own. An inbox stores them in one transaction, with the
-// exceptions that inbox.Inbox.StoreAll lists. [Config.Accept] receives them one by
-// one, in order. The response has status 200 only if all are settled. After a
-// 503, the events that were already stored are duplicates.
+// A request from [GoCardless], [Adyen] or a [Custom] provider can contain several events, and each
+// event becomes a separate message. The inbox stores them in one transaction, apart from the
+// exceptions that inbox.Inbox.StoreAll lists. If you have set [Config.Accept], it receives the
+// messages one at a time, in order. The response has the status 200 only if every message has been
+// stored or has another committed outcome. If the provider resends the request after a 503, the
+// events that were already stored are skipped as duplicates.
 //
-// An event without an id becomes a dead letter, and the others still run. If the inbox has
-// inbox.Strict or inbox.ViaInbox ordering, that dead letter blocks the later events of its key. A dead letter
-// needs a transaction of its own.
-// Keep the inbox's MaxStoredPerKey above the number of events in a request, or that request may
-// never fit.
+// An event without an id becomes a dead letter, which is written in a separate transaction. The
+// other events are still processed. However, if the consumer uses inbox.Strict or inbox.ViaInbox
+// ordering, that dead letter blocks the later events with the same key.
+//
+// Keep inbox.Config.MaxStoredPerKey above the number of events in one request. Otherwise such a
+// request may never fit into the inbox.
 //
 // # Missed webhooks
 //
-// If the provider has given up during downtime, fetch its events from its API, and pass each to
-// [Handler.AcceptFetched].
+// If your service was down for so long that the provider has stopped retrying, fetch the missed
+// events from the provider's API, and pass each one to [Handler.AcceptFetched].
 //
 // # Responses
 //
-//	200  filtered out, or settled with any outcome; that includes a dead letter
-//	     and a mismatch, because a resend would not help them
-//	400  the body could not be read
-//	401  signature missing, malformed, wrong or outside the tolerance; not stored
-//	405  the method is not POST
-//	408  the body arrived too slowly
-//	413  the body is too large, or has too many items for [Adyen]
-//	415  unsupported content type or encoding
-//	503  storing failed or timed out, or verification was unavailable; the
-//	     provider must resend (Retry-After)
+// The Handler responds with one of these statuses:
+//
+//	200  The message was stored, handled or filtered out. This includes a duplicate,
+//	     a dead letter and a mismatch, because resending them would not help.
+//	400  The body could not be read.
+//	401  The signature is missing, malformed or wrong, or its time is outside the
+//	     tolerance. Nothing was stored.
+//	405  The method is not POST.
+//	408  The body arrived too slowly.
+//	413  The body is too large, or has too many items for Adyen.
+//	415  The content type or the encoding is not supported.
+//	503  Storing failed or timed out, or the signature could not be verified at the
+//	     moment. The provider must resend the webhook. The response has Retry-After.
 //
 // Storing fails if the database or its synchronous standby is unavailable or slow, or if the inbox
 // is full.
 //
-// The handler never responds with a redirect or 410. Register exactly the path
-// that the provider uses. A mux that adds a slash responds with a redirect,
-// which providers count as a failure.
+// The Handler never responds with a redirect or with 410. Register it under exactly the path that
+// the provider uses. A router that adds a trailing slash responds with a redirect, which providers
+// count as a failure.
 //
-// A message with a missing or invalid id becomes a dead letter with reason
-// bad_id, and the provider gets status 200. A resend would have the same
-// defect, and providers disable endpoints that keep failing. If a JSON body is truncated, or nested
-// in more than 10,000 levels, its id cannot be read. The dead letter then has the parser's error.
+// If the id of a message is missing or invalid, the message becomes a dead letter with the reason
+// bad_id, and the provider receives the status 200. An error status would not help, because the
+// resent webhook would have the same defect, and providers disable endpoints that keep failing. The
+// id also cannot be read if a JSON body is truncated, or is nested more than 10,000 levels deep.
+// The dead letter then contains the parser's error.
 //
 // # The message
 //
-// The id is the endpoint's name, a colon and the provider's id, so ids of two
-// accounts cannot collide. The preset supplies type, key, version and time.
-// Payload holds the body, or one event's part of it, byte for byte. Headers holds the provider's own
-// headers, traceparent, tracestate, user-agent, x-request-id and
-// [Config.Headers]. It never holds a signature, cookie or authorization header,
-// or the token of [MollieClassic].
-// Origin.Time is the signed time.
+// Your handler receives a message with these fields:
 //
-// A time in the body may be RFC 3339, a common variant of it, or a Unix time. The
-// digits of a Unix time give its unit: 10 for seconds, 13, 16 or 19 for smaller units.
-// A time without a zone is UTC. Any other form leaves the time empty.
+//   - The id consists of the endpoint's name, a colon and the provider's id, so the ids of two
+//     accounts cannot collide.
+//   - The type, the key, the version and the time come from the preset.
+//   - Payload is the request's body, byte for byte. If the request has several events, it is the
+//     part of the body for one event.
+//   - Headers contains the provider's own headers, traceparent, tracestate, user-agent,
+//     x-request-id, and the headers that you list in [Config.Headers]. It never contains a
+//     signature, a cookie, an authorization header, or the token of [MollieClassic].
+//   - Origin.Time is the signed time.
 //
-// If the preset finds no id in a structured CloudEvent, the event is read as in binary
-// mode, and Payload holds its data. See [HMACConfig.CloudEvents]. Its source, subject,
-// dataschema and extensions become headers with the same names as on Kafka, such as
-// ce_subject. A request's ce-* headers are unsigned: list them in [Config.Headers] to keep them.
+// A time in the body can be in RFC 3339 format or a common variant of it, or it can be a Unix time.
+// The number of digits determines the unit of a Unix time: 10 digits mean seconds, and 13, 16 or 19
+// digits mean the smaller units. A time without a zone is in UTC. If the time has any other form,
+// the message's time is empty.
+//
+// If the body is a CloudEvent in structured mode, and the preset finds no id in it, the event is
+// read as it would be in binary mode. Payload then contains only the event's data. See
+// [HMACConfig.CloudEvents]. The event's source, subject, dataschema and extensions become headers
+// with the same names as on Kafka, such as ce_subject. The ce-* headers of a request are not
+// signed, so they are kept only if you list them in [Config.Headers].
 //
 // # Limits
 //
-// Trust only the data that a preset documents as signed. If a provider signs no
-// time ([GitHub]), an attacker can replay a captured body at any time. If the
-// id is unsigned too, the replay can carry a new id. An unchanged request that
-// is replayed within the tolerance is a duplicate.
+// Trust only the data that the preset's documentation describes as signed. If someone captures a
+// request and sends it again unchanged within the time tolerance, Semel skips it as a duplicate.
+// But if a provider does not sign a time, as with [GitHub], an attacker can send a captured body
+// again at any time. If the id is not signed either, the attacker can also give the request a new
+// id.
 //
-// The handler bounds the memory of all bodies together (see [Config.MaxBody]), but
-// not the number of requests. So put a limiter in front of a public
-// endpoint. Also set ReadHeaderTimeout on the [net/http.Server], because only
-// the server can bound the time for headers.
+// The Handler limits the total memory for request bodies (see [Config.MaxBody]), but not the number
+// of requests. So put a rate limiter in front of a public endpoint. Also set ReadHeaderTimeout on
+// your [net/http.Server], because only the server can limit the time for reading headers.
 //
 // # Sending
+//
+// To send the events of your outbox as webhooks, give a [Publisher] to a relay:
 //
 //	publisher, err := webhook.NewPublisher("https://shop.example.com/hook", secret, webhook.PublisherConfig{})
 //	...
 //	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{})
 //
-// Each event is one POST with the unchanged payload and its content type. The
-// default type is application/json for valid JSON, and application/octet-stream
-// otherwise. Fields are sent under the header names that all transports use,
-// such as message-id and message-type. The request has an Idempotency-Key and a
-// Standard Webhooks signature. Its webhook-id is the event id, which is the
-// same in every attempt. The response determines the result:
+// Each event is sent as one POST request, with its unchanged payload and its content type. If the
+// event has no content type, the publisher uses application/json for valid JSON, and
+// application/octet-stream otherwise. The event's other fields are sent in the same headers as with
+// all transports, such as message-id and message-type. The request also has an Idempotency-Key
+// header, and a signature that follows the Standard Webhooks specification. Its webhook-id is the
+// event's id, which is the same in every attempt.
+//
+// The response determines the result. The relay retries an event that has "failed". After a
+// "permanent" failure, it puts the event into quarantine, where the event waits for an operator:
 //
 //	2xx                      confirmed, even if the body never ends
 //	408, 409, 425, 429, 5xx  failed; Retry-After is honoured, up to one hour
@@ -136,64 +159,73 @@
 //	no connection            the endpoint is unavailable
 //	timeout or disconnect    failed
 //
-// If a breaker in [PublisherConfig.Transport] holds a request back, the event waits, which does not count as
-// an attempt.
+// If a circuit breaker in [PublisherConfig.Transport] blocks a request, the event waits, which does
+// not count as an attempt. The documentation of package httpbreaker lists the accepted forms of
+// Retry-After, and the quota headers that can replace it.
 //
-// Package httpbreaker lists the forms of Retry-After, and the headers of a quota that can replace it.
+// The publisher itself never resends a request. Retries are up to the caller of Publish, which is
+// usually the relay. Any 2xx response confirms the event, even if it is a login page or comes from
+// a proxy. So use https, which prevents an intermediary from responding.
 //
-// Some failures may come from either the event or the endpoint: 429, 5xx
-// (except 501 and 505), a missing route, and no response. While other events
-// get responses, such a failure counts against the event. An event that crashes
-// the endpoint thus blocks only its aggregate and reaches an operator.
+// # A failing endpoint
 //
-// After three different events fail in a row, the endpoint counts as
-// unavailable and failures do not count as attempts. A Retry-After then pauses all
-// sending, for up to five minutes. A relay next tries events of other
-// aggregates. If the endpoint confirms one, the events that keep failing use up their
-// attempts and end in quarantine. Their Retry-After then delays only themselves.
+// Some failures can be caused either by one event or by the endpoint as a whole: a 429, a 5xx other
+// than 501 and 505, a missing route, and a missing response. As long as other events receive
+// responses, such a failure counts as an attempt of the event. An event that crashes the endpoint
+// therefore blocks only its own aggregate, and eventually reaches an operator.
 //
-// If the receiver rejects every event with 401 or 403, as after a change of its secret, only the first
-// four of those events go to quarantine. After five rejections in a row, the publisher logs the problem
-// and sends one probe request every 30 seconds. The other events wait.
-// A 403 may concern only one account, so a relay first tries each other aggregate once.
+// After three different events have failed in a row, the endpoint is considered unavailable, and
+// failures no longer count as attempts. A Retry-After header then pauses all sending, for up to
+// five minutes. Next, the relay tries events of other aggregates. If the endpoint confirms one of
+// those, the events that keep failing use up their attempts, and end in quarantine. Their
+// Retry-After headers then delay only those events.
 //
-// The publisher never resends a request; retries are up to the caller of
-// Publish. Any 2xx response confirms the event, even a login page or a proxy's
-// page. Use https, so that an intermediary cannot respond.
+// The receiver may also reject every event with 401 or 403, for example after its secret has
+// changed. Only the first four of those events go into quarantine. After five rejections in a row,
+// the publisher logs the problem, and sends one test request every 30 seconds while the other
+// events wait. A 403 may apply to only one account, so the relay first tries each other aggregate
+// once.
 //
-// HTTP header values are printable ASCII. As in CloudEvents, the publisher
-// percent-encodes all other bytes, and also space, quote and percent sign. It
-// sends traceparent, tracestate and baggage unchanged, or omits them if they
-// would need encoding. In webhook-id it also encodes the dot, which separates
-// the signed parts. A nil header value arrives as empty, and names lose their
-// case. Headers with invalid names are omitted, as are connection, signature
-// and credential headers (authorization, cookie).
+// # Headers of sent requests
+//
+// HTTP header values must be printable ASCII. As in CloudEvents, the publisher percent-encodes all
+// other bytes, and also the space, the quote and the percent sign. These special rules apply:
+//
+//   - The headers traceparent, tracestate and baggage are sent unchanged, or are omitted if they
+//     would need encoding.
+//   - In webhook-id, the dot is encoded too, because it separates the signed parts.
+//   - A nil header value arrives as an empty value, and header names do not keep their case.
+//   - Headers with invalid names are omitted. So are connection headers, signature headers, and the
+//     credential headers authorization and cookie.
 //
 // # Testing
 //
-// [Preset.Sign] signs a request as the provider would.
+// To test your endpoint, use [Preset.Sign], which signs a request as the provider would.
 //
 // # How the presets were checked
 //
-// No preset has seen a provider's sandbox, or a real request. The tests use made-up requests, which
-// follow the providers' documentation. These SDKs confirm their signatures:
+// No preset has been tested with a provider's sandbox or with a real request. The tests use
+// requests that we have constructed from the providers' documentation. We have compared their
+// signatures with the following SDKs:
 //
-//   - The provider's Go SDK: Razorpay and Stripe.
-//   - The provider's Python SDK: Adyen (both presets), Braintree, GoCardless, Mollie next-gen,
-//     Paddle and Square.
-//   - An older Python SDK, without the certificate's chain: PayPal.
-//   - No SDK: Checkout.com, Mollie classic and Shopify.
+//   - Razorpay and Stripe were checked with the provider's Go SDK.
+//   - Adyen (both presets), Braintree, GoCardless, Mollie next-gen, Paddle and Square were checked
+//     with the provider's Python SDK.
+//   - PayPal was checked with an older Python SDK, without the certificate chain.
+//   - Checkout.com, Mollie classic and Shopify were not checked with any SDK.
 //
-// The providers' documents leave some questions open. Check these in your sandbox, and any open
-// point in your preset's docstring:
+// The providers' documentation leaves some questions open. Check the following in your sandbox,
+// together with any open question in the documentation of your preset:
 //
-//   - How large can a request be? Only GitHub states that. Above [Config.MaxBody], a request gets
-//     413 and is logged.
+//   - How large can a request be? Only GitHub documents a limit. A request that is larger than
+//     [Config.MaxBody] receives the status 413, and is logged.
 //   - For how long can an operator resend an event? GoCardless, Mollie next-gen, PayPal and Square
-//     do not say. Their presets assume 90 days, the longest time that others state. After the
-//     retention, a resend runs again.
-//   - Is a resent webhook identical? That is open for Checkout.com, GoCardless, Mollie next-gen, PayPal,
-//     Razorpay and Square. One that differs becomes a mismatch dead letter.
-//   - Does a retry of Braintree keep its timestamp? If not, the example of [Custom] takes it for a
-//     new notification.
+//     do not document that. Their presets assume 90 days, which is the longest time that other
+//     providers state. If an event is resent after the consumer's retention has passed, it is
+//     processed again.
+//   - Is a resent webhook identical to the original? This is unknown for Checkout.com, GoCardless,
+//     Mollie next-gen, PayPal, Razorpay and Square. A resent webhook that differs becomes a dead
+//     letter with the reason mismatch.
+//   - Does Braintree keep the timestamp when it retries? If it does not, the example of [Custom]
+//     treats the retry as a new notification.
 package webhook
