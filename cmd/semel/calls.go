@@ -44,7 +44,7 @@ func callsList(c *invocation) runFunc {
 	states = append(states, allStates)
 	f := callstore.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
-	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; open means unknown, started by a process that has exited, or done without the provider's result for an open dead letter")
+	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; a call is open if its outcome is unknown, if the process that started it has exited, or if it is done but its open dead letter lacks the provider's result")
 	c.offer("state", states...)
 	c.flags.StringVar(&f.Step, "step", "", "filter by `step`")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
@@ -145,8 +145,8 @@ func callsShow(c *invocation) runFunc {
 	c.takesArguments()
 	f := callstore.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer whose message made the calls")
-	c.flags.StringVar(&f.Step, "step", "", "only the call of this `step`")
-	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	c.flags.StringVar(&f.Step, "step", "", "show only the call with this `step` name")
+	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 || f.Consumer == "" {
 			return c.usage("%s needs -consumer and one argument, the id of a message: see \"semel calls list\"", c.path)

@@ -21,34 +21,36 @@ import (
 // A call has an unknown outcome if Semel cannot tell whether the provider has executed it. The operator asks
 // the provider, and records the answer, a resolution, with semel calls resolve.
 
-const resolveNote = `First ask the provider whether it executed the call.
+const resolveNote = `First ask the provider whether it executed the call. Then pass one of these flags:
 
-  -done      it did: the message continues with the result in FILE, or with none
-  -not-done  it did not and will not: repeat the call under a new key
-  -retry     repeat the call under the same key: the provider deduplicates it,
-             or a second execution is harmless
+  -done      The provider executed the call. The message continues with the result
+             in the file that you pass to -result, or without a result.
+  -not-done  The provider did not execute the call, and never will. Semel repeats
+             the call with a new idempotency key.
+  -retry     Semel repeats the call with the same idempotency key. Use this if the
+             provider detects duplicates, or if a second execution is harmless.
 
-The message continues when its dead letter is replayed. With -not-done or -retry,
-the provider may act twice. The preview warns of that, and -yes confirms it.
+The message continues when you replay its dead letter. With -not-done or -retry, the provider may
+do the work twice. The preview warns you about this risk, and you accept it by passing -yes.
 
-To correct a decision or a result that an operator has given, resolve the call
-again. That works until Semel has acted on it: by sending the request again, by
-making a later call of the message, or by committing its handler. It is refused
-while the message is running.
+To correct an operator's earlier decision or result, resolve the call again. You can do so until
+Semel has acted on the decision, which means that it has sent the request again, made a later call
+for the same message, or committed the message's handler. You cannot correct a decision while the
+message is being handled.
 
-The provider's own result stands. If it did not come from the provider, but from
-a proxy for example, reject it with -not-from-provider while the message is an
-open dead letter. The preview shows it. The outcome then becomes unknown, and the
-result stays until another one is stored.
+You cannot overwrite a result that came from the provider. If the stored result came from
+somewhere else, such as a proxy, reject it with -not-from-provider while the message is an open
+dead letter. The preview shows the stored result. The outcome of the call then becomes unknown,
+and Semel keeps the rejected result until a new result is stored.
 
-FILE must be text: UTF-8 without control characters, except tab, CR and LF. A
-byte order mark and a final line break are dropped. With -exact, the handler gets
-the bytes as they are. Any other file, and an empty one, needs that flag.
+The file for -result must contain UTF-8 text, without control characters other than tab, CR and
+LF. The command removes a byte order mark and a final line break. With -exact, the handler
+receives the file's bytes unchanged. An empty file, or a file that is not text, requires -exact.
 
-With -group, one outcome applies to all unknown calls of a group of dead letters,
-up to 1,000 in one run. First run the command without -yes. The preview ends with
-a longer value for -group, which stands for exactly the calls shown. -yes needs
-that value, so that it resolves no call that has joined the group since.`
+With -group, your decision applies to all unknown calls in an error group of dead letters, up to
+1,000 calls in one run. First run the command without -yes. The preview ends with a longer value
+for -group, which identifies exactly the calls in the preview. You must pass that longer value
+together with -yes, so that you do not resolve calls that have joined the group since the preview.`
 
 // maxResultFile is the maximum size of a result, in bytes.
 const maxResultFile = 1 << 20
@@ -58,14 +60,14 @@ func callsResolve(c *invocation) runFunc {
 	c.takesArguments()
 	consumer := c.flags.String("consumer", "", "`name` of the consumer whose messages made the calls")
 	var group callGroup
-	c.flags.Var(&group, "group", "the unknown calls of the dead letters of this `group`, see \"semel dlq groups\"")
-	step := c.flags.String("step", "", "only the call of this `step`; needed if a message has several")
+	c.flags.Var(&group, "group", "resolve the unknown calls of all dead letters in this error `group`; see \"semel dlq groups\"")
+	step := c.flags.String("step", "", "resolve only the call with this `step` name; required if a message has several calls")
 	done := c.flags.Bool("done", false, "the provider executed the call")
-	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
-	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
+	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call, and never will")
+	retry := c.flags.Bool("retry", false, "repeat the call with the same idempotency key")
 	rejected := c.flags.Bool("not-from-provider", false, "the stored result did not come from the provider: mark the outcome as unknown")
 	file := c.flags.String("result", "", "with -done: the `file` that contains the result; - reads standard input")
-	exact := c.flags.Bool("exact", false, "with -result: take the file's bytes as they are, even if it is empty or not text")
+	exact := c.flags.Bool("exact", false, "with -result: use the file's bytes unchanged, even if the file is empty or is not text")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("calls")
 	return func(ctx context.Context) error {

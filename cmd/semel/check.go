@@ -140,8 +140,10 @@ func printComparisons(w io.Writer, results []comparison, asJSON bool) (over erro
 	return over
 }
 
-const checkNote = "Without a limit, it evaluates all issues, as the console and the alerts do: failing and stopped consumers, " +
-	"dead letters, blocked keys, unpublished events and more. With limits, it compares only those, and -json prints each value beside its limit."
+const checkNote = `If you pass no -max flag, the command checks for the same issues as the console and the alerts.
+These include failing and stopped consumers, dead letters, blocked keys and unpublished events. If
+you pass one or more -max flags, the command checks only those limits, and -json prints each
+current value next to its limit.`
 
 // errUnjudged means that a part of the state could not be read, so a problem may be hidden. Both
 // semel check and semel status return it.

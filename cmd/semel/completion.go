@@ -18,9 +18,10 @@ import (
 // This file completes command lines in a shell. "semel completion SHELL" prints a small script. On each Tab,
 // that script runs this program with completeRequest and the typed words, and [complete] prints the answer.
 
-const completionNote = `To complete a consumer's name, the script reads the database in $DATABASE_URL, or the one that
--database names earlier in the command line. It connects to nothing else. If that read fails or
-takes more than a second, the script offers no names. It also omits names that would need quotes.`
+const completionNote = `To complete the name of a consumer, the script reads the names from the database in $DATABASE_URL,
+or from the database that you have passed to -database earlier on the command line. It connects to
+nothing else. If the query fails or takes more than a second, the script suggests no names. It
+also omits names that would need quotes.`
 
 // completionScripts know no command and no flag. They ask the program, so they stay correct after an upgrade.
 //

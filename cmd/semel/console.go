@@ -15,14 +15,14 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const consoleNote = `Without a login, the console listens only on loopback. Its printed address contains a
-secret token, which changes with each start: anyone who has it can act under your name.
-For a team, give -users, or -user-header with -trusted-proxies.
-The audit log then records the signed-in name. The console speaks plain HTTP: let a proxy
-terminate TLS, and give its address as -public-url.
+const consoleNote = `Without a login, the console listens only on loopback. The address that it prints contains a
+secret token, which changes at every startup. Anyone who has that token can act under your name.
+For a team, set up a login with -users, or with -user-header and -trusted-proxies. The audit log
+then records the name of the signed-in user. The console serves only plain HTTP, so let a proxy
+terminate TLS, and pass the proxy's address as -public-url.
 
-A change of the -users file takes effect at once. Sessions are kept in memory: run one
-replica, or let the proxy send each browser to the same one.
+Changes to the -users file take effect immediately. Sessions are kept in memory, so either run a
+single replica, or make the proxy send all requests of a browser to the same replica.
 
 Actions need the application privileges, and actions on events need the relay privileges
 ("semel migrate grants"). With -read-only the operator privileges are enough.
@@ -47,16 +47,16 @@ The console limits wrong passwords:
   - For one name from all addresses, it allows 20 guesses at once, and then one every 5 seconds.
   - For all names together, it allows at most five guesses per second.
 
-An unknown name gets the same responses as a known one, in the same time. Guesses do not sign
-a user out, and a browser that has signed in before has separate limits. Behind a proxy, all
-visitors share one address, so a stranger's guesses can lock out a new browser until 15 seconds
-after the last guess.
+The console responds to an unknown user name in the same way, and just as quickly, as to a known
+name. Wrong guesses do not sign a user out, and a browser that has signed in before has its own
+limits. Behind a proxy, all visitors share one address, so a stranger's guesses can lock out a new
+browser until 15 seconds after the last guess.
 
 Behind a proxy:
 
 The console trusts -user-header only if the TCP connection comes from -trusted-proxies. It never
-reads X-Forwarded-For. It refuses a missing, empty or repeated header, and a name with a comma.
-Names are compared exactly. To let nginx sign users in, pass
+reads X-Forwarded-For. It rejects a request if the header is missing, empty or repeated, or if the
+name contains a comma. Names are compared exactly. To let nginx sign users in, pass
 "-user-header X-Forwarded-User -trusted-proxies 127.0.0.1", and add this to nginx's location:
 
   auth_basic "Semel";
@@ -64,8 +64,9 @@ Names are compared exactly. To let nginx sign users in, pass
   proxy_set_header X-Forwarded-User $remote_user;
 
 Without -users, a proxy on loopback must set the Host header to the host of -public-url, to
-localhost or to a loopback address. Any other name gets status 421, which keeps other web sites
-from reading the pages. With a named upstream in nginx, add "proxy_set_header Host $host;".
+localhost or to a loopback address. The console responds to any other host name with status 421,
+so that other websites cannot read its pages. With a named upstream in nginx, add
+"proxy_set_header Host $host;".
 
 The proxy may strip the path prefix or keep it. If -public-url begins with https, the cookies
 have the Secure attribute. Otherwise, a console that listens beyond loopback logs a warning.
@@ -75,7 +76,7 @@ have the Secure attribute. Otherwise, a console that listens beyond loopback log
 // serveConsole serves the operator's page until its context ends.
 func serveConsole(c *invocation) runFunc {
 	c.needsDatabase()
-	title := c.flags.String("title", "", "`text` that names this installation on each page (default the name of the database)")
+	title := c.flags.String("title", "", "`text` to show on each page, to identify this installation (default the name of the database)")
 	flags := declareEntrance(c)
 	monitor := declareMonitor(c)
 	return func(ctx context.Context) error {
@@ -134,12 +135,12 @@ type entranceFlags struct {
 
 func declareEntrance(c *invocation) *entranceFlags {
 	f := &entranceFlags{by: c.byFlag()}
-	c.flags.StringVar(&f.listen, "listen", "127.0.0.1:8642", "`address` to listen on, beyond loopback only with a login; port 0 chooses a free one")
+	c.flags.StringVar(&f.listen, "listen", "127.0.0.1:8642", "`address` to listen on; an address other than loopback requires a login; port 0 chooses a free port")
 	c.flags.StringVar(&f.publicURL, "public-url", "", "the console's `URL` in the browser, if it is behind a proxy; needs a login")
-	c.flags.StringVar(&f.users, "users", "", "login with the names and password hashes in this `file`; see \"semel passwd\"")
-	c.flags.StringVar(&f.header, "user-header", "", "login at a proxy, which sends the user's name in this `header`")
+	c.flags.StringVar(&f.users, "users", "", "require a login, with the user names and password hashes in this `file`; see \"semel passwd\"")
+	c.flags.StringVar(&f.header, "user-header", "", "let a proxy sign users in, and read the user's name from this `header`")
 	c.flags.Func("trusted-proxies", "comma-separated IP `addresses` and networks whose -user-header is trusted", appendItems(&f.proxies))
-	c.flags.Func("may-act", "comma-separated `names` from -user-header that may act, or * for all (default none: everyone is read-only)", appendItems(&f.actors))
+	c.flags.Func("may-act", "with -user-header: comma-separated `names` of the users who may perform actions, or * for all users (default none: everyone is read-only)", appendItems(&f.actors))
 	c.flags.BoolVar(&f.readOnly, "read-only", false, "disable all actions and hide payloads")
 	c.flags.BoolVar(&f.noPayloads, "no-payloads", false, "hide payloads")
 	return f

@@ -25,10 +25,10 @@ database has lost commits. "semel consumer resume" does not end such a pause.`
 
 func consumerCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List the consumers with their condition, and who has paused them.", note: consumerListNote, declare: consumerList},
+		{name: "list", synopsis: " [flags]", summary: "List the consumers, and show whether each is running and who has paused it.", note: consumerListNote, declare: consumerList},
 		{
 			name: "pause", synopsis: " NAME [-why REASON] -yes [flags]", summary: "Pause a consumer in all its processes.", note: pauseNote,
-			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, declare: consumerPause,
+			exits: exitCodes{zero: "the consumer is now paused, or was already paused", one: "-yes is missing, or the command failed"}, declare: consumerPause,
 		},
 		{
 			name: "resume", synopsis: " NAME -yes [flags]", summary: "Resume a paused consumer.", note: resumeNote,
@@ -39,8 +39,8 @@ func consumerCommands() []command {
 			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer is running, or the command failed"}, declare: consumerRetire,
 		},
 		{
-			name: "split", synopsis: " NAME -keep RANGE -clone DATABASE -yes [flags]", summary: "Divide a consumer's buckets between its database and a clone.", note: splitNote,
-			exits: exitCodes{zero: "the buckets are divided, or were already", one: "-yes is missing, the split is unsafe, or the command failed"}, declare: consumerSplit,
+			name: "split", synopsis: " NAME -keep RANGE -clone DATABASE -yes [flags]", summary: "Divide a consumer's buckets between its database and a clone of that database.", note: splitNote,
+			exits: exitCodes{zero: "the buckets are now divided, or were already divided", one: "-yes is missing, the split is unsafe, or the command failed"}, declare: consumerSplit,
 		},
 	}
 }
@@ -106,11 +106,16 @@ func consumerObject(s consumerpause.State) output.Object {
 	return o
 }
 
-const pauseNote = "Within a few seconds, no process of the consumer starts a handler. Running handlers finish, no attempts are used up, " +
-	"and webhooks are still stored.\n\n" + asApplication
+const pauseNote = `Within a few seconds, all processes of the consumer stop starting handlers. Handlers that are
+already running finish normally. Waiting messages do not use up their retry attempts during the
+pause, and incoming webhooks are still stored.
 
-const resumeNote = "Each resume delays the purge of the consumer's records for 6 hours, even if it was not paused. " +
-	"So do not resume on a schedule.\n\n" + asApplication
+` + asApplication
+
+const resumeNote = `Each run of this command delays the purge of the consumer's processed ids by 6 hours, even if the
+consumer was not paused. So do not run the command on a schedule.
+
+` + asApplication
 
 // pauseChange is one call of "semel consumer pause" or "semel consumer resume".
 type pauseChange struct {
@@ -130,7 +135,7 @@ type applyPause func(*pgx.Conn, consumerpause.Store) (_ consumerpause.State, cha
 
 func consumerPause(c *invocation) runFunc {
 	p := declarePauseChange(c, "pause", true)
-	why := c.flags.String("why", "", "the `reason`, for the next operator and for the audit log")
+	why := c.flags.String("why", "", "the `reason` for the pause, which other operators see and the audit log records")
 	return func(ctx context.Context) error {
 		if err := p.check(); err != nil {
 			return err
@@ -261,10 +266,14 @@ func pauseText(s consumerpause.State) string {
 	return display.Escape(text)
 }
 
-const retireNote = "A stopped consumer is reported as an issue until it runs again or is retired. Retire one that was removed, " +
-	"or that now runs with ActivityOff. This deletes nothing, and its dead letters, stored messages and due timers are still reported. " +
-	"Give a renamed consumer its old name back instead. " +
-	"If it runs again, it is monitored again.\n\n" + asApplication
+const retireNote = `Semel reports a stopped consumer as an issue until the consumer runs again or is retired. Retire a
+consumer if you have removed it, or if it runs with ActivityOff. If you have renamed a consumer,
+give it back its old name instead.
+
+Retiring a consumer deletes nothing, and Semel still reports its dead letters, stored messages and
+due timers. If a retired consumer runs again, Semel monitors it again.
+
+` + asApplication
 
 func consumerRetire(c *invocation) runFunc {
 	c.needsDatabase()

@@ -26,10 +26,18 @@ import (
 // each database handles a range of them, with a consumer group of its own. A split gives a part of a
 // database's range to its clone; see docs/guides/databases.md.
 
-const splitNote = "Stop all consumers of the database, and run this without -clone to see whether it can be split. Then clone the database, " +
-	"and run it with -clone and -yes. The clone gets the buckets after those of -keep, and each half gets a copy of the consumer group. " +
-	"If the command fails, repeat it before you start a consumer.\n\n" +
-	"Even without -yes, the role needs the application privileges in both databases (\"semel migrate grants\")."
+const splitNote = `To split a database, take these steps:
+
+  1. Stop all consumers that use the database.
+  2. Run this command without -clone, to check that the database can be split.
+  3. Clone the database.
+  4. Run this command again with -clone and -yes.
+
+The clone receives the buckets that follow the range in -keep. Each of the two databases gets its
+own copy of the consumer group. If the command fails, run it again before you start any consumer.
+
+Even without -yes, the database role needs the application privileges in both databases. See
+"semel migrate grants".`
 
 const equalIDsWarning = "both databases continue your sequences at the same number. " +
 	"The id of a timer or message that leads to a call must be unique across databases and tenants, or two calls get one idempotency key. " +
@@ -50,7 +58,7 @@ func consumerSplit(c *invocation) runFunc {
 	s := &splitCommand{invocation: c, by: c.byFlag(), confirmed: c.confirmFlags("new ranges")}
 	c.flags.StringVar(&s.keep, "keep", "", "the `range` of buckets that the database keeps, such as 0-31/64 for the first 32 of 64")
 	c.flags.StringVar(&s.clone, "clone", "", "connection `string` of the clone; keep its password in $PGPASSWORD or a password file")
-	s.kafka.Declare(c.flags, "the cluster of the consumer's group")
+	s.kafka.Declare(c.flags, "the Kafka cluster that has the consumer's group")
 	c.offer("kafka-login", kafkaconn.Logins()...)
 	return s.run
 }

@@ -24,6 +24,10 @@ import (
 
 const dlqListNote = `The list is ordered by ID, so a dead letter keeps its position after a failed replay.`
 
+const dlqJobNote = `JOB is the number of the bulk operation, which "semel dlq jobs" shows.
+
+`
+
 const dlqShowNote = `These lines of the output need an explanation:
 
   attempts     All failed attempts, including those of replays. For a parked message,
@@ -35,16 +39,16 @@ const dlqShowNote = `These lines of the output need an explanation:
 
 func dlqCommands() []command {
 	return []command{
-		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the open dead letters by their cause, or describe one group.", note: dlqGroupsNote, declare: dlqGroups},
+		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the error groups of open dead letters, or describe one group.", note: dlqGroupsNote, declare: dlqGroups},
 		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", note: dlqListNote, declare: dlqList},
 		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", note: dlqShowNote, declare: dlqShow},
 		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, declare: dlqAssign},
 		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, exits: replayCodes(), declare: dlqReplay},
 		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: aboutDrain + asApplication, declare: dlqDiscard},
 		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: dlqEditNote + asApplication, declare: dlqEdit},
-		{name: "jobs", synopsis: " [flags]", summary: "List the bulk replays and discards with their progress.", declare: dlqJobs},
-		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running job.", note: asApplication, declare: dlqStop},
-		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a job that was stopped or whose process died.", note: asApplication, exits: replayCodes(), declare: dlqResume},
+		{name: "jobs", synopsis: " [flags]", summary: "List the bulk operations, such as bulk replays, with their progress.", declare: dlqJobs},
+		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running bulk operation.", note: dlqJobNote + asApplication, declare: dlqStop},
+		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a bulk operation that was stopped, or whose process died.", note: dlqJobNote + asApplication, exits: replayCodes(), declare: dlqResume},
 		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: dlqPurgeNote + asApplication, declare: dlqPurge},
 	}
 }
@@ -62,9 +66,9 @@ func dlqList(c *invocation) runFunc {
 	groupFlag(c, &f)
 	searchFlags(c, &f)
 	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
-	job := c.flags.Int64("job", 0, "instead of a filter, the dead letters that the job with this `number` has discarded or removed")
+	job := c.flags.Int64("job", 0, "list the dead letters that the bulk operation with this `number` has discarded or removed, instead of using a filter")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
-	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
+	c.flags.Int64Var(&f.Before, "before", 0, "show only rows with a smaller `id`, to get the next page")
 	wide := c.flags.Bool("wide", false, "print all columns, in lines that may be wider than the terminal")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
@@ -221,7 +225,7 @@ func checkReason(ctx context.Context, c *invocation, reason string) error {
 func dlqShow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs one argument, the id of a dead letter, but got %d", c.path, len(c.args))

@@ -43,7 +43,7 @@ func declareBulk(c *invocation, action dlqjobs.Action, perSecond rate) *bulk {
 	c.flags.StringVar(&b.filter.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&b.filter.Owner, "owner", "", "filter by owner `name`")
 	c.flags.IntVar(&b.filter.Limit, "limit", 0, "maximum number to "+string(action)+", oldest first (default all)")
-	c.flags.Var(&b.rate, "rate", "maximum `rate` of "+string(action)+"s per second or minute: 50/s, 30/m")
+	c.flags.Var(&b.rate, "rate", "maximum `rate` of "+string(action)+"s per second or minute, such as 50/s or 30/m")
 	b.reason = reasonFlag(c)
 	b.by = c.byFlag()
 	b.confirmation = c.confirmFlags("dead letters")

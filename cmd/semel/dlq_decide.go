@@ -30,10 +30,10 @@ import (
 func dlqReplay(c *invocation) runFunc {
 	c.takesArguments()
 	r := declareBulk(c, dlqjobs.Replay, 50) // by default 50 replays a second
-	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop after this many have failed again, with up to two seconds of -rate still queued; -1 never stops")
-	c.flags.IntVar(&r.Try, "try", 0, "replay this many first, and continue only when all of them are handled")
-	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long -try waits for their results")
-	reopen := c.flags.Bool("reopen", false, "replay discarded dead letters as new messages, last in their key's order")
+	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop when this many replayed messages have failed again, or never with -1; messages that are already queued (up to two seconds' worth of -rate) still run")
+	c.flags.IntVar(&r.Try, "try", 0, "replay this many dead letters first, and continue only if all of them are handled successfully")
+	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long to wait for the results of the dead letters that -try replays")
+	reopen := c.flags.Bool("reopen", false, "replay discarded dead letters as new messages, which run after the waiting messages with the same key")
 	return func(ctx context.Context) error {
 		switch {
 		case len(c.args) == 0 && *reopen:

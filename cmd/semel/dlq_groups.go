@@ -24,9 +24,12 @@ import (
 
 // A group is the open dead letters with one consumer, reason, type and error pattern.
 
-const dlqGroupsNote = `A group is shown with a rate if it grows by more than one dead letter per minute, and has grown
-in the last minute. Any other group is "recent" if one of its dead letters has failed in the
-last five minutes, and "quiet" otherwise.`
+const dlqGroupsNote = `An error group consists of the open dead letters that have the same consumer, reason, message type
+and error pattern. The output also calls such a group a cause.
+
+The list shows the growth rate of a group if the group is growing by more than one dead letter per
+minute, and has grown in the last minute. Any other group is marked "recent" if one of its dead
+letters has failed in the last five minutes, and "quiet" otherwise.`
 
 // chartSpan is the period for which "semel dlq groups GROUP -json" counts the group's letters by minute.
 const chartSpan = 6 * time.Hour
@@ -40,7 +43,7 @@ var (
 )
 
 func groupFlag(c *invocation, f *dlq.Filter) {
-	c.flags.Func("group", "only the open dead letters of this `group`, see \"semel dlq groups\"", func(id string) error {
+	c.flags.Func("group", "only the open dead letters in this error `group`; see \"semel dlq groups\"", func(id string) error {
 		f.Group = id
 		if !groupID.MatchString(id) {
 			return errBadGroup

@@ -238,7 +238,7 @@ const stopTimeout = 10 * time.Second
 func replayCodes() exitCodes {
 	return exitCodes{
 		zero: "all chosen dead letters were changed; a replayed message can still fail again",
-		one:  "-yes is missing, a dead letter was not changed, the job stopped or had too many failures, or the command failed",
+		one:  "-yes is missing, a dead letter was not changed, the bulk operation stopped or had too many failures, or the command failed",
 	}
 }
 

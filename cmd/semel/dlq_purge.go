@@ -13,7 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
-const dlqPurgeNote = `The preview counts the dead letters that would change. In JSON, the counts are to_delete and to_redact.
+const dlqPurgeNote = `The preview shows how many dead letters would be changed. With -json, these numbers are in the
+fields to_delete and to_redact.
 
 `
 
@@ -23,7 +24,7 @@ func dlqPurge(c *invocation) runFunc {
 	p := declarePurge(c)
 	c.flags.Var((*age)(&p.redactAfter), "redact-after", "delete only the payload and header values of dead letters older than this `age`")
 	consumer := c.flags.String("consumer", "", "filter by consumer `name`")
-	open := c.flags.Bool("open", false, "include open dead letters, by the time of their last failure")
+	open := c.flags.Bool("open", false, "also purge open dead letters, whose age is counted from their last failure")
 	return func(ctx context.Context) error {
 		if err := p.check(c); err != nil {
 			return err

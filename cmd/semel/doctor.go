@@ -37,13 +37,13 @@ that limit its rate: a pool of fewer than 10 connections, and a MaxBatch of 1. A
 things, it also finds a RabbitMQ queue that is a stream, and unsafe values of client_encoding
 and standard_conforming_strings.
 
-The result "not checked" does not change the exit code. It has these causes:
+The result "not checked" does not affect the exit code. You get this result in these cases:
 
   - The doctor could not find a consumer's Kafka group. A consumer records its group when it is
     assigned its first partition, except in shadow mode or in a loop of your own. If no group is
     recorded, the doctor tries the group with the consumer's name, and gives up if that group has
-    no offsets. Ignore this result for a consumer that does not read Kafka. The doctor omits it
-    for a consumer that has recorded how long a provider may resend its webhooks.
+    no offsets. Ignore this result for a consumer that does not read Kafka. The doctor does not
+    report it for a webhook consumer whose preset has saved the provider's retention.
   - A consumer has recorded a Kafka group, but you have not given Kafka's address.
   - A consumer has recorded a RabbitMQ queue in its activity, but -queues does not list that queue.
 
@@ -82,17 +82,17 @@ func examine(c *invocation) runFunc {
 	c.needsDatabase()
 	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer with this `name`, which need not have started yet (default all)")
 	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
-	c.flags.Func("other-database", "connection `string` of another database of this service, to check that each bucket has one owner and that no call keys clash; repeat it for each", func(value string) error {
+	c.flags.Func("other-database", "connection `string` of another database of this service; checks that each bucket belongs to one database, and that different calls do not share an idempotency key; may be repeated", func(value string) error {
 		d.otherDatabases = append(d.otherDatabases, value)
 		return nil
 	})
 	d.kafka.Declare(c.flags, "also check Kafka topics")
 	c.offer("kafka-login", kafkaconn.Logins()...)
 	c.flags.StringVar(&d.topics, "topics", "", "Kafka: the `topics` that the consumers read, a,b,... (default those that the consumer's group has read)")
-	c.flags.StringVar(&d.group, "group", "", "Kafka: the `name` of the group (default the consumer's)")
+	c.flags.StringVar(&d.group, "group", "", "Kafka: the `name` of the consumer group (default the group that the consumer uses)")
 	c.flags.StringVar(&d.management, "amqp-management", "", "also check RabbitMQ queues; the `URL` of the management API, http://user@host:15672; prefer $"+managementVariable+" if it contains a password")
 	c.flags.StringVar(&d.vhost, "vhost", "/", "RabbitMQ: the `name` of the virtual host")
-	c.flags.StringVar(&d.queues, "queues", "", "RabbitMQ: these `queues`, a,b,...")
+	c.flags.StringVar(&d.queues, "queues", "", "RabbitMQ: the `queues` to check, separated by commas")
 	c.flags.BoolVar(&d.asJSON, "json", false, "print JSON")
 	return d.run
 }

@@ -17,14 +17,21 @@ import (
 // This file has the output that semel dlq discard and semel inbox remove share for -drain, and for jobs that
 // cover stored messages: see [dlqjobs.Config.Drain].
 
-const aboutDrain = `With strict ordering, the messages that wait behind the selected ones may fail in the same way. With -drain, the command
-waits while the consumer handles them, and drops each one that fails with this cause. It touches no message that is stored later.
-Those messages do run, with all their calls. The report counts the calls of the messages that were dropped.
-It stops, and says what is left, if other messages block the keys, if the consumer is not running, or after 2 minutes without progress.
+const aboutDrain = `With strict ordering, the messages that are waiting behind the selected messages may fail with the
+same error. With -drain, the command waits while the consumer handles those messages, and drops
+each message that fails with the error of this group. Messages that are stored after the command
+has started are not affected.
+
+The waiting messages really run, and make their calls to providers. The final report shows how
+many calls the dropped messages have made.
+
+Draining stops early if other messages block the remaining keys, if the consumer is not running,
+or after 2 minutes without progress. The command then reports how many messages are left.
+
 `
 
 func drainFlag(c *invocation, drain *bool) {
-	c.flags.BoolVar(drain, "drain", false, "with -group, go on for this cause until the messages behind the selected ones have drained")
+	c.flags.BoolVar(drain, "drain", false, "with -group: also drop the messages that wait behind the selected ones, if they fail with the same error")
 }
 
 // behindCount is the number of messages that wait behind a selection.

@@ -18,11 +18,21 @@ import (
 // semel erase removes one person's data. It searches Semel's tables for the person's keys and texts, and blanks
 // the content of the matching rows. [repair.Erased] explains the lists of its report.
 
-const eraseNote = `An erasure cannot be undone: read the preview first. It blanks finished rows and deletes none, so duplicates are still skipped.
-A key such as cus_1 is also searched as a text. A plain word or number inside a text is only reported.
-A text matches whole words: cus_1 does not match cus_10 or cus_1-2. Case matters, except in an email address, a full name or a UUID.
-Consumers may keep running; -yes then waits 13 to 35 s for the activity in their memory. Run the command again after an interruption.
-The database role must own the tables. The audit log records the counts, but no key or text.`
+const eraseNote = `An erasure cannot be undone, so read the preview first. The command blanks the matching rows that
+Semel has finished with, but does not delete them, so duplicates are still skipped.
+
+If a key is distinctive, like cus_1, the command also searches for it in the content of the rows.
+If the key is an ordinary word or a number, a match in the content is reported but not erased.
+
+A search matches only whole words, so cus_1 does not match cus_10 or cus_1-2. Searches are
+case-sensitive, except for an email address, a full name or a UUID.
+
+Your consumers can keep running. With -yes, the command then waits 13 to 35 seconds, until the
+consumers have saved the recent activity that they hold in memory. If the command is interrupted,
+run it again.
+
+The database role must own the tables. The audit log records the number of erased rows, but not
+the keys or texts.`
 
 var (
 	// errRowsLeft and errKept end an erasure whose report is printed. They only choose the exit code.
@@ -34,7 +44,7 @@ func eraseCodes() exitCodes {
 	return exitCodes{
 		zero:         "no match is left, except for the rows listed as left unchanged",
 		one:          "-yes is missing, the command line is invalid, or the command failed or was interrupted",
-		two:          "rows are unfinished, doubtful or could not be searched: follow the advice, and erase again",
+		two:          "some rows are unfinished, are doubtful matches or could not be searched: follow the printed advice, and run the command again",
 		three:        "the only matches left are in columns that an erasure never changes",
 		twoIsFinding: true, // code 2 is reserved for these rows, so an invalid command line gives 1
 	}
@@ -49,9 +59,9 @@ func erase(c *invocation) runFunc {
 			return nil
 		})
 	}
-	repeated(&e.Keys, "key", "the person's `key`: that of messages and timers, an aggregate id, or an API's scope")
-	repeated(&e.Texts, "text", "a `text` that names only this person, with at least 4 letters or digits")
-	repeated(&e.Only, "only", "erase only in the consumer, aggregate type or API of this `name`; required if a key is a number")
+	repeated(&e.Keys, "key", "the `key` that identifies the person: the key of messages and timers, an aggregate id, or the scope of API requests")
+	repeated(&e.Texts, "text", "a `text` that identifies only this person, such as an email address, with at least 4 letters or digits")
+	repeated(&e.Only, "only", "erase only the data of the consumer, aggregate type or API with this `name`; required if a key is a number")
 	c.flags.Func("doubtful", "your `decision` on the matches that may be part of another person's id or name: keep or erase", func(value string) error {
 		policy, ok := map[string]repair.DoubtPolicy{"keep": repair.KeepDoubtful, "erase": repair.EraseDoubtful}[value]
 		if !ok {

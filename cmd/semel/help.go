@@ -38,7 +38,7 @@ func monitorCodes(zero, two string) exitCodes {
 
 // serverCodes returns the exit codes of a command that runs until it is interrupted.
 func serverCodes() exitCodes {
-	return exitCodes{zero: "it shut down after SIGINT or SIGTERM", one: "it could not start, or an error stopped it"}
+	return exitCodes{zero: "the command shut down after SIGINT or SIGTERM", one: "the command could not start, or an error stopped it"}
 }
 
 func (e exitCodes) print(w io.Writer) {

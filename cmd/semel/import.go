@@ -19,15 +19,20 @@ import (
 // semel import is for a service that has detected duplicates with a table of its own. It records the ids in
 // that table as handled messages, so that a Semel consumer does not handle those messages again.
 
-const importNote = `An id must equal the message's id, or the result of Config.ID, byte for byte.
-A webhook's id begins with its endpoint's name and a colon: import Stripe's ids with -prefix "stripe:".
-A CloudEvent's id begins with its source and a space.
-To filter rows or to build ids from several columns, import from a view.
-The command reads the table once, into a file in $TMPDIR. It needs no index.
-Run it again to continue after an interruption, or to add newer rows.
-A Semel consumer may run meanwhile, but it handles messages whose ids are not imported yet.
-The consumer's retention (default 14 days) counts from the import.
-The database role needs SELECT on the column. With -yes it needs the application privileges ("semel migrate grants").`
+const importNote = `Each imported id must match, byte for byte, the id of its message or the result of Config.ID. The
+id of a webhook begins with the endpoint's name and a colon, so import Stripe's ids with -prefix
+"stripe:". The id of a CloudEvent begins with the event's source and a space. To import only some
+rows, or to build ids from several columns, create a view and import from that view.
+
+The command reads your table once, and copies the ids into a file in $TMPDIR. The table needs no
+index. Run the command again to continue after an interruption, or to import newer rows.
+
+The consumer may run during the import, but it then handles any message whose id has not been
+imported yet. Semel keeps the imported ids for the consumer's retention (14 days by default),
+which starts at the time of the import.
+
+The database role needs the SELECT privilege on the column. With -yes, it also needs the
+application privileges. See "semel migrate grants".`
 
 func importIDs(c *invocation) runFunc {
 	var cfg idimport.Config

@@ -18,15 +18,18 @@ import (
 // semel inbox accounts lists the accounts for which messages wait. An account is the name of a circuit breaker,
 // such as that of one customer at a provider. A waiter is a message of a backlog that is the first of its key.
 
-const accountsNote = `An account is the name of a circuit breaker, so it can also be a whole provider. It is down while
-that breaker is open, and otherwise rate limited. Its state is unknown unless a process of its consumer is reporting.
-If a whole consumer is waiting, for example on Config.Gates, that is not listed: "semel status" shows it.`
+const accountsNote = `Each account in the list corresponds to one circuit breaker, so an account can also be a whole
+provider. An account is shown as down while its breaker is open, and as rate limited otherwise. If
+no process of the consumer is reporting its activity, the state of the account is unknown.
+
+This command does not list a consumer that is waiting as a whole, for example because of a breaker
+in Config.Gates. Use "semel status" to see such a consumer.`
 
 func inboxAccounts(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	consumer := c.flags.String("consumer", "", "filter by consumer `name`")
-	over := c.flags.Duration("over", 5*time.Second, "`time` between the two counts that give the trend; 0 counts once")
+	over := c.flags.Duration("over", 5*time.Second, "count the waiting messages twice, this `time` apart, to show a trend; 0 counts them only once")
 	limit := c.flags.Int("limit", 100, "maximum number of rows")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {

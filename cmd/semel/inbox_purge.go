@@ -19,9 +19,11 @@ import (
 // A record is the row by which a consumer recognises a copy of a message that it has handled. After the
 // record is purged, a copy takes effect again.
 
-const aboutInboxPurge = `Without -older, each consumer keeps its records for its own retention, or longer if
-its webhook provider needs that. -older overrides both.
-Without -consumer, it also deletes the expired responses of your own API. -older does not apply to them.
+const aboutInboxPurge = `Without -older, the command keeps the processed ids of each consumer for that consumer's
+retention, or for longer if its webhook provider requires that. -older overrides both periods.
+
+Without -consumer, the command also deletes the expired responses that Semel has stored for your
+own API. -older does not apply to those responses.
 
 `
 

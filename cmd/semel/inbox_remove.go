@@ -19,8 +19,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
-const aboutRemove = `Each message is kept as a discarded dead letter: "semel dlq replay -reopen" brings it back.
-Its id stays recorded, so a redelivery is skipped as a duplicate. The next message of its key may run.
+const aboutRemove = `Semel keeps each removed message as a discarded dead letter, so you can bring it back with
+"semel dlq replay -reopen". Semel also remembers the message's id, and skips a redelivery as a
+duplicate. After the removal, the next message with the same key can run.
+
 `
 
 func inboxRemove(c *invocation) runFunc {
@@ -28,11 +30,11 @@ func inboxRemove(c *invocation) runFunc {
 	c.takesArguments()
 	f := inboxstore.Filter{Limit: bulkPage}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages belong to")
-	c.flags.StringVar(&f.Type, "type", "", "its messages of this `type`, instead of ids")
-	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
-	all := c.flags.Bool("all", false, "all its messages except scheduled timers, instead of ids")
-	timers := c.flags.Bool("timers", false, "with -key or -all, also the scheduled timers")
-	group := c.flags.String("group", "", "the messages of this `group` that wait for a retry, see \"semel inbox groups\"")
+	c.flags.StringVar(&f.Type, "type", "", "remove the consumer's messages of this `type`, instead of giving ids")
+	key := c.flags.String("key", "", "remove the consumer's messages with this `key`, instead of giving ids")
+	all := c.flags.Bool("all", false, "remove all of the consumer's messages except scheduled timers, instead of giving ids")
+	timers := c.flags.Bool("timers", false, "with -key or -all: also remove scheduled timers")
+	group := c.flags.String("group", "", "remove the messages in this error `group` that are waiting for a retry; see \"semel inbox groups\"")
 	var search retrying.Filter
 	searchFlag(c, &search)
 	job := dlqjobs.Config{Action: dlqjobs.Remove}

@@ -24,7 +24,7 @@ func inboxRunNow(c *invocation) runFunc {
 	c.takesArguments()
 	var f retrying.Filter
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages belong to")
-	group := c.flags.String("group", "", "all delayed messages of this `group`, see \"semel inbox groups\"")
+	group := c.flags.String("group", "", "select all delayed messages in this error `group`; see \"semel inbox groups\"")
 	searchFlag(c, &f)
 	seqs, byFlag, confirmed := seqFlag(c), c.byFlag(), c.confirmFlags("messages")
 	return func(ctx context.Context) error {

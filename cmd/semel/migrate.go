@@ -25,7 +25,7 @@ func migrateCommands() []command {
 		{name: "status", synopsis: " [flags]", summary: "Show which migrations are applied.", declare: migrateStatus},
 		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA, goose or golang-migrate; needs no database.", declare: migratePrint},
 		{name: "grants", synopsis: " [flags]", summary: "Print the minimal privileges for database roles.", declare: migrateGrants},
-		{name: "citus", synopsis: " [flags]", summary: "Print the SQL that a Citus cluster needs once; needs no database.", declare: migrateCitus},
+		{name: "citus", synopsis: " [flags]", summary: "Print the SQL for the one-time setup of a Citus cluster; needs no database.", declare: migrateCitus},
 	}
 }
 
@@ -186,11 +186,11 @@ func migrationObjects(migrations []schema.Migration) []output.Object {
 }
 
 func migratePrint(c *invocation) runFunc {
-	format := c.flags.String("format", "sql", "`name` of the format: sql, or goose or golang-migrate for one migration file of that tool")
+	format := c.flags.String("format", "sql", "`name` of the format: sql for plain SQL, or goose or golang-migrate to print one migration file for that tool")
 	c.offer("format", "sql", string(schema.Goose), string(schema.GolangMigrate))
 	down := c.flags.Bool("down", false, "print the down migrations")
-	from := versionFlag(c, "from", "current `version` of the schema (default 0, with -down the newest)")
-	to := versionFlag(c, "to", "target `version` (default the newest, with -down 0)")
+	from := versionFlag(c, "from", "current `version` of the schema (default 0, or the newest version with -down)")
+	to := versionFlag(c, "to", "target `version` (default the newest version, or 0 with -down)")
 	return func(context.Context) error {
 		first, last := 0, schema.Version
 		if *down {

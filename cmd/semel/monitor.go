@@ -33,12 +33,12 @@ With -metrics-listen, the command serves /metrics and two probes:
             because a restart would not help.
   /readyz   Responds with 200 if the database answers within a second and has a usable schema.
             For a relay, the database must also be a primary. Otherwise, and during startup
-            and shutdown, the response is 503, and only the log has the reason.
+            and shutdown, the response is 503, and the reason appears only in the log.
 
-The probes ignore the broker, because another relay would meet the same outage. The responses
-contain the names of consumers and aggregate types, but no payloads, keys or errors. All requests
-for /metrics share one database connection outside the pool. If the port is in use, the command
-exits with 1.`
+The probes do not check the broker, because a replacement relay would be affected by the same
+outage. The responses contain the names of consumers and aggregate types, but no payloads, keys or
+errors. All requests for /metrics share one database connection outside the pool. If the port is
+in use, the command exits with 1.`
 
 const (
 	// readyTimeout bounds the check behind /readyz, as in semel.Service.
@@ -83,7 +83,7 @@ type watched struct {
 // declareMonitor adds the -metrics-listen flag.
 func declareMonitor(c *invocation) *monitor {
 	m := &monitor{}
-	c.flags.StringVar(&m.address, "metrics-listen", "", "`address` for /healthz, /readyz and /metrics, such as :9464; it has no login (default none)")
+	c.flags.StringVar(&m.address, "metrics-listen", "", "`address` on which to serve /healthz, /readyz and /metrics without a login, such as :9464 (default none)")
 	return m
 }
 

@@ -45,7 +45,7 @@ func declareEventFilter(c *invocation) (f *outboxstore.Filter, quarantined *bool
 	f = &outboxstore.Filter{}
 	c.flags.StringVar(&f.AggregateType, "type", "", "filter by aggregate `type`")
 	c.flags.StringVar(&f.AggregateID, "id", "", "filter by aggregate `id`")
-	c.flags.Var((*age)(&f.Older), "older", "only events older than this `age`: 10m, 36h, 14d")
+	c.flags.Var((*age)(&f.Older), "older", "only events older than this `age`, such as 10m, 36h or 14d")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of events")
 	return f, c.flags.Bool("quarantined", false, "only quarantined events")
 }
@@ -110,7 +110,7 @@ func printEvents(w io.Writer, records []outboxstore.Record) error {
 func outboxShow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs one argument, the id of an event, but got %d", c.path, len(c.args))

@@ -18,18 +18,23 @@ import (
 	"github.com/semel-go/semel/internal/tables/destinations"
 )
 
-const aboutMove = `The outbox remembers its destination, and a relay to another one does not start. During a move, relays
-to both may start, and each event goes to one of them. After the deploy, end the move with -finish.
-To cancel a move, name the old destination.
-DESTINATION is kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL. A route by aggregate
-type has the target '*', or 'PREFIX*' in "semel relay". For any other function, name only the system.
-RabbitMQ's default exchange is amq.default. A refused relay prints its destination in a form without secrets.
-The database role needs the relay privileges ("semel migrate grants").`
+const aboutMove = `Semel saves the destination of an outbox, and a relay with a different destination fails to start.
+During a move, relays for both the old and the new destination can start, and each event goes to
+only one of the two. After you have deployed the new relays, end the move with -finish. To cancel
+a move, run the command with the old destination.
+
+DESTINATION is kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL. For
+RabbitMQ's default exchange, write amq.default. If the relay routes events by aggregate type,
+write '*' as the second word, or 'PREFIX*' if "semel relay" adds a prefix. If the relay uses your
+own routing function, give only the first word, such as kafka. A relay that fails to start prints
+its destination in a form that contains no secrets.
+
+The database role needs the relay privileges. See "semel migrate grants".`
 
 func outboxMove(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	finish := c.flags.Bool("finish", false, "end the move: a relay to the old destination no longer starts")
+	finish := c.flags.Bool("finish", false, "end the move, so that a relay with the old destination fails to start")
 	byFlag := c.byFlag()
 	confirmed := c.confirmFlags("destinations")
 	return func(ctx context.Context) error {

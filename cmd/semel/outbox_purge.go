@@ -96,7 +96,7 @@ type publisherFlags struct {
 
 func declarePublisher(c *invocation) *publisherFlags {
 	f := &publisherFlags{wait: age(3 * time.Minute)}
-	c.flags.Func("published-by", "first mark the events that this replication `slot` of Debezium has confirmed; needs the relay privileges", func(slot string) error {
+	c.flags.Func("published-by", "first mark as published the events that Debezium has confirmed through this replication `slot`; needs the relay privileges", func(slot string) error {
 		if slot == "" { // probably an unset shell variable
 			return errors.New("the slot name is empty")
 		}
@@ -105,8 +105,8 @@ func declarePublisher(c *invocation) *publisherFlags {
 	})
 	c.flags.StringVar(&f.cfg.Publication, "publication", "", "with -published-by: the `name` of the connector's publication (default the slot's name)")
 	c.flags.Var(&f.wait, "slot-wait", "with -published-by: the longest `time` to wait for the slot's confirmation")
-	c.flags.BoolVar(&f.cfg.Trust, "trust-slot", false, "with -published-by: also mark events from before the slot's start time; loses events that the connector never received")
-	c.flags.BoolVar(&f.cfg.SinceConnect, "since-connect", false, "with -published-by: the start time is when the connector last connected; needs no superuser")
+	c.flags.BoolVar(&f.cfg.Trust, "trust-slot", false, "with -published-by: also mark events that were written before the slot's start time; any event that the connector never received is then lost")
+	c.flags.BoolVar(&f.cfg.SinceConnect, "since-connect", false, "with -published-by: use the time at which the connector last connected as the slot's start time; needs no superuser")
 	return f
 }
 

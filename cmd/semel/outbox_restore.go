@@ -24,8 +24,8 @@ The database role needs the application and relay privileges ("semel migrate gra
 func outboxRestore(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	list := c.flags.Bool("list", false, "only list the events, including payloads with -json; needs no database")
-	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	list := c.flags.Bool("list", false, "list the events without restoring them; with -json, include their payloads; needs no database")
+	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
 	return func(ctx context.Context) error {
 		names := c.args
 		if len(names) == 0 {

@@ -18,7 +18,7 @@ import (
 // slots. A shard is one of 256 sets of aggregates that the relays divide among themselves. A slot may belong
 // to a relay that follows PostgreSQL's log, or to Debezium, which can publish the outbox instead of a relay.
 
-const outboxStatusNote = `The number of all events is omitted if the outbox table is larger than 256 MB.`
+const outboxStatusNote = `If the outbox table is larger than 256 MB, the output omits the total number of events.`
 
 // maxCountedBytes is the size of the table up to which the command counts all events.
 const maxCountedBytes = 256 << 20

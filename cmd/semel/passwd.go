@@ -17,15 +17,16 @@ line of standard input. Add the printed line to the file of "semel console -user
 
   semel passwd ann -role act >> users
 
-The last line of a name counts, so the same command changes a password or a role.
-Without -role, a user keeps the role that the file has. If the command cannot read
-that file, as in a pipe, the role is view, and the command says so.
-To remove a user, delete every line of that name.`
+If the file has several lines for one name, the console uses the last line. So you can use the
+same command to change a password or a role. Without -role, the user keeps the role that is
+already in the file. If the command cannot read the file, for example because its output goes to a
+pipe, it uses the role view and tells you so. To remove a user, delete every line with that user's
+name.`
 
 // passwd prints a line for the console's file of users.
 func passwd(c *invocation) runFunc {
 	c.takesArguments()
-	given := c.flags.String("role", "", "the user's `role`: view, or act to also perform actions and view payloads (default the role in the file, or else view)")
+	given := c.flags.String("role", "", "the user's `role`: view or act; a user with the role act can also perform actions and see payloads (default the role in the file, or else view)")
 	c.offer("role", login.View, login.Act)
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {

@@ -21,10 +21,14 @@ import (
 // again, or "go back" to. For other sources it is a span of time, whose messages must be sent again. A topic
 // is "in doubt" if it has a new id, and so may have been recreated. See [lostcommits.State].
 
-const recoverNote = `Consumers detect a loss when they run on the new or restored database. Start them first.
-The command also lists the records that Kafka deleted before they were consumed. Only -accept closes their loss.
-Without -yes or -accept, the command only shows the losses.
-With them, the database role needs the application privileges ("semel migrate grants").`
+const recoverNote = `A consumer detects lost commits when it runs on the new or restored database, so start your
+consumers before you run this command.
+
+The command also lists records that Kafka deleted before they were consumed. These records cannot
+be read again, so you can only close such a loss with -accept.
+
+Without -yes or -accept, the command only shows the losses. With either flag, the database role
+needs the application privileges. See "semel migrate grants".`
 
 func recoverCodes() exitCodes {
 	return exitCodes{zero: "no loss needs a decision, or the decision was recorded", one: "a loss needs a decision, or the command failed"}
@@ -42,9 +46,9 @@ func recoverLosses(c *invocation) runFunc {
 	r := &recoverCommand{invocation: c}
 	c.needsDatabase()
 	c.flags.StringVar(&r.consumer, "consumer", "", "only the losses of the consumer with this `name` (default all)")
-	c.flags.StringVar(&r.topic, "topic", "", "decide for the topic with this `name`, whose ID has changed: -yes if it was recreated, or else -accept")
+	c.flags.StringVar(&r.topic, "topic", "", "the `name` of a topic whose ID has changed; add -yes if the topic was recreated, or -accept if it was not")
 	c.flags.BoolVar(&r.yes, "yes", false, "rewind the Kafka consumers, so that they reprocess the lost records")
-	c.flags.BoolVar(&r.accept, "accept", false, "close the losses without rewinding: messages that are not resent stay lost")
+	c.flags.BoolVar(&r.accept, "accept", false, "accept the losses without rewinding the consumers; the messages stay lost unless you resend them")
 	c.flags.BoolVar(&r.asJSON, "json", false, "print JSON")
 	by := c.byFlag()
 	return func(ctx context.Context) error {

@@ -64,12 +64,12 @@ func relay(c *invocation) runFunc {
 	cfg := outbox.RelayConfig{}
 	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default host and process id)")
 	c.flags.IntVar(&cfg.Batch, "batch", 100, "how many events to read and publish at once")
-	c.flags.IntVar(&cfg.MaxBlocked, "max-blocked", 1000, "how many aggregates may wait behind a failed event before their aggregate type stops")
-	lease := c.flags.Duration("lease", 0, "how long the shards of a killed relay stay reserved (default 12s; 1m under overload, or if an attempt may exceed 5s; at least two attempts)")
+	c.flags.IntVar(&cfg.MaxBlocked, "max-blocked", 1000, "how many aggregates of one type may be blocked by failed events; at this limit, the relay only retries the failed events of that type")
+	lease := c.flags.Duration("lease", 0, "how long the events of a killed relay wait until another relay takes over (default 12s, or 1m under overload or if -attempt-timeout exceeds 5s, and at least twice -attempt-timeout)")
 	c.flags.DurationVar(&cfg.AttemptTimeout, "attempt-timeout", 0, "how long one attempt to publish may take; at most half of -lease (default 5s; HTTP: 25s)")
 	fromLog := c.flags.Bool("replication", false, "stream the WAL by logical replication, and poll only while it is unavailable")
 	retention := age(7 * 24 * time.Hour)
-	c.flags.Var(&retention, "retention", "purge events published more than this `age` ago: 36h, 14d; 0 keeps everything")
+	c.flags.Var(&retention, "retention", "purge events at this `age` after their publication, such as 36h or 14d; 0 keeps all events")
 	monitor := declareMonitor(c)
 	return func(ctx context.Context) error {
 		cfg.Retention = time.Duration(retention)

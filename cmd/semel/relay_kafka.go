@@ -34,18 +34,20 @@ and reads the file with the secret again for each token. The token endpoint must
 unless it is on loopback, and must not redirect. Its certificate may come from a CA of the
 system or from one in -kafka-ca.
 
-All connections share one token. After three quarters of the token's lifetime, the next login
-renews it. If the renewal fails, the old token is used until it expires. A token without
-expires_in, or one that a broker has refused, is kept for only a minute.
+All connections share one token. When three quarters of the token's lifetime have passed, the
+command requests a new token at its next login to a broker. If the renewal fails, the old token is
+used until it expires. A token without expires_in, or one that a broker has refused, is kept for
+only a minute.
 
 The command fails to start if a file is unusable or credentials are missing. If a broker or the
 token endpoint refuses a running relay, the relay treats that as an outage, and logs the setting
-to change. It does the same if the brokers refuse the compression, or if it may not write to any
-topic. According to Kafka's manual, brokers before version 2.8 also require the permission
-IdempotentWrite on the cluster.
+to change. The relay does the same if the brokers reject the compression codec, or if it has no
+permission to write to any topic. According to Kafka's manual, brokers before version 2.8 also
+require the permission IdempotentWrite on the cluster.
 
 An event that is larger than -kafka-batch-bytes is quarantined. The limit applies to the size
-before compression. A limit of 1 MB or more also bounds the size of a request.
+before compression. If you set the limit to 1 MB or more, it also limits the size of each request
+to Kafka.
 
 `
 
@@ -84,11 +86,11 @@ func declareProducer(c *invocation) *producerFlags {
 	f := &producerFlags{}
 	f.connection.Declare(c.flags, "publish to Kafka")
 	c.offer("kafka-login", kafkaconn.Logins()...)
-	c.flags.StringVar(&f.topic, "topic", "", "Kafka: the `topic` of all events (default the aggregate type of each)")
-	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` before the aggregate type in a topic's name")
+	c.flags.StringVar(&f.topic, "topic", "", "Kafka: publish all events to this `topic` (default a topic named after each event's aggregate type)")
+	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` to put before the aggregate type in the name of each topic")
 	c.flags.StringVar(&f.compression, "kafka-compression", "", "Kafka: compress with this `codec`: none, gzip, snappy, lz4 or zstd (default snappy)")
 	c.offer("kafka-compression", slices.Sorted(maps.Keys(compressions))...)
-	c.flags.IntVar(&f.batchBytes, "kafka-batch-bytes", 0, "Kafka: maximum `bytes` of a batch, and so of an event (default batches of 1 MB; an event of up to 32 MB is sent alone)")
+	c.flags.IntVar(&f.batchBytes, "kafka-batch-bytes", 0, "Kafka: maximum size of a batch in `bytes`, which also limits the size of an event (default 1 MB for a batch; a larger event of up to 32 MB is sent alone)")
 	return f
 }
 

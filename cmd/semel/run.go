@@ -76,28 +76,29 @@ type command struct {
 type runFunc func(ctx context.Context) error
 
 // asApplication is the help note of commands that change rows.
-const asApplication = "This command changes rows: the database role needs the application privileges, not the read-only operator privileges (\"semel migrate grants\")."
+const asApplication = `This command changes data, so its database role needs the application privileges. The read-only
+operator privileges are not enough. See "semel migrate grants".`
 
-const rootNote = `In a terminal, a list cuts long texts to fit the line. In a pipe or a file it prints them whole,
-so "semel dlq list | grep timeout" works, and pads a column to at most 120 characters.
-The columns may change between releases, so a script should use -json. A count that Semel
-cannot determine is printed as "unknown", and is null in JSON.
+const rootNote = `In a terminal, lists shorten long texts to fit the line. If the output goes to a pipe or a file,
+lists print each text in full, so "semel dlq list | grep timeout" works. Columns are then padded
+to at most 120 characters. The columns may change between releases, so scripts should use -json.
+If Semel cannot determine a count, it prints "unknown", or null in JSON.
 
-The show commands cut a payload after 16 KiB. With -json they print all its bytes, in the
-field payload or payload_base64. The preview of a change ends with the same warnings as the
-console's form. With -json, those warnings go to standard error.
+The show commands print only the first 16 KiB of a payload. With -json, they print the whole
+payload in the field payload or payload_base64. The preview of a change ends with the same
+warnings that the console shows. With -json, those warnings go to standard error.
 
 In a terminal, imports, purges and restores draw a progress bar on standard error. With -json,
-with TERM=dumb, or if standard error is redirected, imports and purges print a line every
-10 seconds instead.
+with TERM=dumb, or if standard error is redirected, imports and purges print a line every 10
+seconds instead.
 
-A second SIGTERM ends a command immediately. It is ignored within 2 seconds of the first,
-because a supervisor and a wrapper script often both send one.`
+A second SIGTERM ends a command immediately, unless it arrives within 2 seconds of the first. Such
+an early signal is ignored, because a supervisor and a wrapper script often both send SIGTERM.`
 
 func root() command {
 	return command{
 		name: "semel", summary: "Manage the tables, dead letters and outbox of Semel.", note: rootNote, group: commands(),
-		exits: exitCodes{two: "the command line is invalid; with check, doctor and erase, 2 means only that they found a problem"},
+		exits: exitCodes{two: "the command line is invalid; for check, doctor and erase, 2 instead means that they found a problem"},
 	}
 }
 
@@ -105,19 +106,19 @@ func commands() []command {
 	return []command{
 		{name: "status", section: looking, synopsis: " [flags]", summary: "Show the overview: issues, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
 		{name: "show", section: looking, synopsis: " ID [flags]", summary: "Show what happened to a message, an event or a key, across all consumers.", note: historyNote, exits: historyCodes(), declare: showHistory},
-		{name: "check", section: looking, synopsis: " [flags]", summary: "Report by exit code whether any action is required.", note: checkNote, exits: monitorCodes("no action is required, or no limit is exceeded", "action is required, or a limit is exceeded"), declare: check},
+		{name: "check", section: looking, synopsis: " [flags]", summary: "Check whether any action is required, and report the answer as an exit code.", note: checkNote, exits: monitorCodes("no action is required, or no limit is exceeded", "action is required, or a limit is exceeded"), declare: check},
 		{name: "doctor", section: looking, synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", note: doctorNote, exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
-		{name: "console", section: looking, synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote + probesNote, exits: serverCodes(), declare: serveConsole},
-		{name: "audit", section: looking, summary: "List operator actions and payload views.", group: auditCommands()},
+		{name: "console", section: looking, synopsis: " [flags]", summary: "Serve the web console for operators until interrupted.", note: consoleNote + probesNote, exits: serverCodes(), declare: serveConsole},
+		{name: "audit", section: looking, summary: "List the actions of operators, including each time that they viewed a payload.", group: auditCommands()},
 		{name: "dlq", section: repairing, summary: "Manage dead letters: messages that could not be handled.", group: dlqCommands()},
-		{name: "inbox", section: repairing, summary: "Manage stored messages and the records of handled messages.", group: inboxCommands()},
+		{name: "inbox", section: repairing, summary: "Manage stored messages and the ids of processed messages.", group: inboxCommands()},
 		{name: "outbox", section: repairing, summary: "Manage the events in the outbox.", group: outboxCommands()},
 		{name: "calls", section: repairing, summary: "Inspect external calls and resolve those with an unknown outcome.", group: callsCommands()},
 		{name: "consumer", section: repairing, summary: "List, pause, resume, retire and split consumers.", group: consumerCommands()},
 		{name: "recover", section: repairing, synopsis: " [-yes | -accept] [flags]", summary: "Show the database commits lost in a failover or restore, and reprocess their messages.", note: recoverNote, exits: recoverCodes(), declare: recoverLosses},
 		{name: "erase", section: repairing, synopsis: " -key KEY | -text TEXT [flags]", summary: "Remove one person's data from the tables.", note: eraseNote, exits: eraseCodes(), declare: erase},
 		{name: "migrate", section: settingUp, summary: "Create and change the tables.", group: migrateCommands()},
-		{name: "import", section: settingUp, synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, declare: importIDs},
+		{name: "import", section: settingUp, synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Import the ids of already processed messages from your own table.", note: importNote, declare: importIDs},
 		{name: "relay", section: settingUp, synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", note: relayNote + kafkaNote + probesNote, exits: serverCodes(), declare: relay},
 		{name: "passwd", section: settingUp, synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's users file.", note: passwdNote, declare: passwd},
 		{name: "completion", section: settingUp, summary: "Print a script that completes commands and flags in a shell.", note: completionNote, group: completionCommands()},

@@ -21,10 +21,11 @@ import (
 
 // semel show prints the history of one id or key at all consumers.
 
-const historyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id, a timer's name
-or the idempotency key of a request or a call. A webhook is also found without the prefix of its preset.
-Put -- before an ID that begins with a dash.
-Payloads and responses are never printed.`
+const historyNote = `ID can be a message id, an event id, a key, an aggregate id, a correlation id, the name of a
+timer, or the idempotency key of a request or a call. For a webhook, you can leave out the prefix
+that its preset adds, such as "stripe:". If ID begins with a dash, put -- before it.
+
+The command never prints payloads or responses.`
 
 func historyCodes() exitCodes {
 	return exitCodes{zero: "the ID was found", one: "nothing was found, or the command failed"}
@@ -33,9 +34,9 @@ func historyCodes() exitCodes {
 func showHistory(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
-	details := c.flags.Bool("details", false, "print each step even in a terminal, where more than "+strconv.Itoa(maxDetailed)+" messages get one row each")
-	aggregateType := c.flags.String("aggregate-type", "", "take ID only as the id of an aggregate of this `type`")
+	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
+	details := c.flags.Bool("details", false, "print every step of every message; otherwise, in a terminal, a result with more than "+strconv.Itoa(maxDetailed)+" messages shows only one row for each")
+	aggregateType := c.flags.String("aggregate-type", "", "search for ID only among the aggregates of this `type`")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(c.args))

@@ -22,12 +22,15 @@ import (
 // Package health reads the state of an installation in parts, such as the dead letters or the events, and
 // each part can fail alone. The overview adds the concerns: the problems found in that state.
 
-const statusNote = "It shows the same overview as the console: issues, causes of dead letters, unfinished jobs, consumers and unpublished events. " +
-	"For an exit code that tells whether action is required, use \"semel check\". For the settings, use \"semel doctor\". " +
-	"With -json, the output also counts each consumer's stored messages by state."
+const statusNote = `The command shows the same overview as the console: issues, error groups of dead letters,
+unfinished bulk operations, consumers and unpublished events. With -json, the output also counts
+each consumer's stored messages by state.
+
+If you need an exit code that shows whether action is required, use "semel check". To check your
+settings, use "semel doctor".`
 
 func statusCodes() exitCodes {
-	return exitCodes{zero: "everything was read, even if an issue requires action", one: "a part could not be read, or the command failed"}
+	return exitCodes{zero: "the whole status was read, even if it shows an issue that requires action", one: "a part of the status could not be read, or the command failed"}
 }
 
 // overviewTimeout bounds the read of the state, so that the command also answers while a table is locked.

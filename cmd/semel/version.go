@@ -10,7 +10,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const versionNote = `The version is the tag or the commit of the build. It ends in +dirty if the clone had changes.`
+const versionNote = `The version is the tag or the commit from which the program was built. It ends in +dirty if the
+working tree had uncommitted changes.`
 
 func printVersion(c *invocation) runFunc {
 	asJSON := c.flags.Bool("json", false, "print JSON")

@@ -45,8 +45,8 @@ func (f *Flags) Declare(flags *flag.FlagSet, purpose string) {
 	flags.StringVar(&f.files.ca, "kafka-ca", "", "Kafka: connect with TLS, and trust the CAs in this PEM `file` (default those of the system)")
 	flags.StringVar(&f.files.cert, "kafka-cert", "", "Kafka: connect with TLS, and present the client certificate in this PEM `file`")
 	flags.StringVar(&f.files.key, "kafka-key", "", "Kafka: the PEM `file` with the certificate's key (default the file of -kafka-cert)")
-	flags.StringVar(&f.login, "kafka-login", "", "Kafka: log in by this `mechanism`: plain, scram-sha-256 or scram-sha-512 as $"+userVariable+" with $"+passwordVariable+
-		"; oauthbearer as $"+oauthIDVariable+" with $"+oauthSecretVariable+" or $"+oauthSecretFileVariable)
+	flags.StringVar(&f.login, "kafka-login", "", "Kafka: log in with this `mechanism`: plain, scram-sha-256 or scram-sha-512, which log in as $"+userVariable+" with $"+passwordVariable+
+		"; or oauthbearer, which logs in as $"+oauthIDVariable+" with $"+oauthSecretVariable+" or $"+oauthSecretFileVariable)
 	flags.StringVar(&f.oauth.url, "kafka-oauth-url", "", "Kafka: the `URL` of the token endpoint, for -kafka-login oauthbearer")
 	flags.StringVar(&f.oauth.scopes, "kafka-oauth-scopes", "", "Kafka: request a token with these `scopes`, a,b,...")
 	flags.StringVar(&f.oauth.audience, "kafka-oauth-audience", "", "Kafka: request a token for this `audience`, as Auth0 requires")
