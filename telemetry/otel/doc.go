@@ -87,7 +87,7 @@
 //   - semel.consumer.running{consumer}: Running handlers.
 //   - semel.consumer.waiting{consumer}: Messages in memory that are waiting for their key, a worker or a retry.
 //   - semel.consumer.stuck{consumer}: Handlers that are ignoring their cancelled context.
-//   - semel.consumer.paused{cause,consumer}: 1 while intake is paused for this cause.
+//   - semel.consumer.paused{cause,consumer}: 1 while the consumer has stopped receiving messages for this cause.
 //   - semel.consumer.blocked_keys{consumer}: Keys blocked by a failed message or a dead letter.
 //   - semel.consumer.batches{consumer}: Transactions of more than one message.
 //   - semel.consumer.batched_messages{consumer}: Messages in batches.
@@ -98,24 +98,24 @@
 //   - semel.relay.outages: Attempts that found the broker unavailable.
 //   - semel.relay.lost_leases: Leases that another relay took over.
 //   - semel.relay.purge_failing: 1 if the last purge or archiving failed.
-//   - semel.breaker.state{breaker,state}: Breakers in this state: 1 or 0 for a unique name.
-//   - semel.breaker.calls{breaker}: Admitted calls.
-//   - semel.breaker.failed_calls{breaker}: Admitted calls that failed.
+//   - semel.breaker.state{breaker,state}: Number of breakers with this name that are in this state. If the name is unique, the value is 1 or 0.
+//   - semel.breaker.calls{breaker}: Calls that the breaker allowed.
+//   - semel.breaker.failed_calls{breaker}: Calls that the breaker allowed and that failed.
 //   - semel.breaker.rejected_calls{breaker}: Calls that the breaker rejected.
-//   - semel.breaker.rate_limited_calls{breaker}: Admitted calls that hit a rate limit.
+//   - semel.breaker.rate_limited_calls{breaker}: Calls that the breaker allowed and that hit a rate limit.
 //   - semel.breaker.openings{breaker}: Times that the breaker opened.
 //   - semel.backlog.up{table}: 1 if the table was read, 0 if the read failed.
 //   - semel.backlog.truncated{table}: 1 if the table's figures are lower bounds.
 //   - semel.backlog.dead_letters{consumer}: Open dead letters.
 //   - semel.backlog.stored_messages{consumer,state}: Messages in the inbox.
 //   - semel.timers.scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.
-//   - semel.backlog.stored_age{consumer}: Age of the oldest among the parked messages and the first 10,000 ready and delayed ones.
+//   - semel.backlog.stored_age{consumer}: Age of the oldest stored message. Covers all parked messages, and the first 10,000 ready and delayed messages.
 //   - semel.backlog.ready_age{consumer}: Longest time that a stored message has waited for a worker.
 //   - semel.backlog.events{state}: Unpublished events.
 //   - semel.backlog.event_age{state}: Age of the oldest unpublished event.
 //   - semel.backlog.unknown_calls{consumer}: Calls with an unknown outcome.
 //   - semel.backlog.losses{consumer}: Losses of database commits that are waiting for an operator's decision.
-//   - semel.backlog.deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
+//   - semel.backlog.deleted_records{consumer,topic}: Number of offsets that Kafka deleted before they were read. They are reported until an operator accepts their loss.
 //   - semel.concerns{kind,subject}: 1 while this issue requires action.
 //   - semel.backlog.consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
 //   - semel.backlog.broker_lag{consumer}: Messages waiting in the broker, as a running consumer last counted them.

@@ -60,7 +60,7 @@ func TestCollector_Duration(t *testing.T) {
 	}
 
 	require.NoError(t, testutil.CollectAndCompare(c, strings.NewReader(`
-# HELP semel_consumer_duration_seconds Time from a message's first worker to its outcome.
+# HELP semel_consumer_duration_seconds Time from when a worker first starts a message until the message has an outcome.
 # TYPE semel_consumer_duration_seconds histogram
 semel_consumer_duration_seconds_bucket{consumer="shipping",outcome="processed",le="1"} 1
 semel_consumer_duration_seconds_bucket{consumer="shipping",outcome="processed",le="+Inf"} 2

@@ -25,7 +25,7 @@
 // A metric whose name ends in _total is a counter. The duration is a histogram, and all other
 // metrics are gauges.
 //
-//   - semel_consumer_duration_seconds{consumer,outcome}: Time from a message's first worker to its outcome.
+//   - semel_consumer_duration_seconds{consumer,outcome}: Time from when a worker first starts a message until the message has an outcome.
 //   - semel_consumer_messages_total{consumer,outcome}: Messages by outcome.
 //   - semel_consumer_failed_attempts_total{consumer}: Failed attempts.
 //   - semel_consumer_dead_letters_total{consumer,reason}: Dead letters written.
@@ -33,7 +33,7 @@
 //   - semel_consumer_running{consumer}: Running handlers.
 //   - semel_consumer_waiting{consumer}: Messages in memory that are waiting for their key, a worker or a retry.
 //   - semel_consumer_stuck{consumer}: Handlers that are ignoring their cancelled context.
-//   - semel_consumer_paused{cause,consumer}: 1 while intake is paused for this cause.
+//   - semel_consumer_paused{cause,consumer}: 1 while the consumer has stopped receiving messages for this cause.
 //   - semel_consumer_blocked_keys{consumer}: Keys blocked by a failed message or a dead letter.
 //   - semel_consumer_batches_total{consumer}: Transactions of more than one message.
 //   - semel_consumer_batched_messages_total{consumer}: Messages in batches.
@@ -44,24 +44,24 @@
 //   - semel_relay_outages_total: Attempts that found the broker unavailable.
 //   - semel_relay_lost_leases_total: Leases that another relay took over.
 //   - semel_relay_purge_failing: 1 if the last purge or archiving failed.
-//   - semel_breaker_state{breaker,state}: Breakers in this state: 1 or 0 for a unique name.
-//   - semel_breaker_calls_total{breaker}: Admitted calls.
-//   - semel_breaker_failed_calls_total{breaker}: Admitted calls that failed.
+//   - semel_breaker_state{breaker,state}: Number of breakers with this name that are in this state. If the name is unique, the value is 1 or 0.
+//   - semel_breaker_calls_total{breaker}: Calls that the breaker allowed.
+//   - semel_breaker_failed_calls_total{breaker}: Calls that the breaker allowed and that failed.
 //   - semel_breaker_rejected_calls_total{breaker}: Calls that the breaker rejected.
-//   - semel_breaker_rate_limited_calls_total{breaker}: Admitted calls that hit a rate limit.
+//   - semel_breaker_rate_limited_calls_total{breaker}: Calls that the breaker allowed and that hit a rate limit.
 //   - semel_breaker_openings_total{breaker}: Times that the breaker opened.
 //   - semel_backlog_up{table}: 1 if the table was read, 0 if the read failed.
 //   - semel_backlog_truncated{table}: 1 if the table's figures are lower bounds.
 //   - semel_backlog_dead_letters{consumer}: Open dead letters.
 //   - semel_backlog_stored_messages{consumer,state}: Messages in the inbox.
 //   - semel_timers_scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.
-//   - semel_backlog_stored_age_seconds{consumer}: Age of the oldest among the parked messages and the first 10,000 ready and delayed ones.
+//   - semel_backlog_stored_age_seconds{consumer}: Age of the oldest stored message. Covers all parked messages, and the first 10,000 ready and delayed messages.
 //   - semel_backlog_ready_age_seconds{consumer}: Longest time that a stored message has waited for a worker.
 //   - semel_backlog_events{state}: Unpublished events.
 //   - semel_backlog_event_age_seconds{state}: Age of the oldest unpublished event.
 //   - semel_backlog_unknown_calls{consumer}: Calls with an unknown outcome.
 //   - semel_backlog_losses{consumer}: Losses of database commits that are waiting for an operator's decision.
-//   - semel_backlog_deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
+//   - semel_backlog_deleted_records{consumer,topic}: Number of offsets that Kafka deleted before they were read. They are reported until an operator accepts their loss.
 //   - semel_concerns{kind,subject}: 1 while this issue requires action.
 //   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
 //   - semel_backlog_broker_lag{consumer}: Messages waiting in the broker, as a running consumer last counted them.

@@ -99,7 +99,7 @@ func Catalogue() []Definition {
 		Running:        {"semel.consumer.running", Gauge, consumer, "Running handlers."},
 		Waiting:        {"semel.consumer.waiting", Gauge, consumer, "Messages in memory that are waiting for their key, a worker or a retry."},
 		Stuck:          {"semel.consumer.stuck", Gauge, consumer, "Handlers that are ignoring their cancelled context."},
-		Paused:         {"semel.consumer.paused", Maximum, []string{"consumer", "cause"}, "1 while intake is paused for this cause."},
+		Paused:         {"semel.consumer.paused", Maximum, []string{"consumer", "cause"}, "1 while the consumer has stopped receiving messages for this cause."},
 		BlockedKeys:    {"semel.consumer.blocked_keys", Maximum, consumer, "Keys blocked by a failed message or a dead letter."},
 		Batches:        {"semel.consumer.batches", Counter, consumer, "Transactions of more than one message."},
 		Batched:        {"semel.consumer.batched_messages", Counter, consumer, "Messages in batches."},
@@ -112,9 +112,9 @@ func Catalogue() []Definition {
 		RelayLeasesLost:   {"semel.relay.lost_leases", Counter, nil, "Leases that another relay took over."},
 		RelayPurgeFailing: {"semel.relay.purge_failing", Maximum, nil, "1 if the last purge or archiving failed."},
 
-		BreakerState:    {"semel.breaker.state", Gauge, []string{"breaker", "state"}, "Breakers in this state: 1 or 0 for a unique name."},
-		BreakerCalls:    {"semel.breaker.calls", Counter, breaker, "Admitted calls."},
-		BreakerFailures: {"semel.breaker.failed_calls", Counter, breaker, "Admitted calls that failed."},
+		BreakerState:    {"semel.breaker.state", Gauge, []string{"breaker", "state"}, "Number of breakers with this name that are in this state. If the name is unique, the value is 1 or 0."},
+		BreakerCalls:    {"semel.breaker.calls", Counter, breaker, "Calls that the breaker allowed."},
+		BreakerFailures: {"semel.breaker.failed_calls", Counter, breaker, "Calls that the breaker allowed and that failed."},
 		BreakerRejected: {"semel.breaker.rejected_calls", Counter, breaker, "Calls that the breaker rejected."},
 		BreakerOpened:   {"semel.breaker.openings", Counter, breaker, "Times that the breaker opened."},
 
@@ -122,13 +122,13 @@ func Catalogue() []Definition {
 		BacklogTruncated: {"semel.backlog.truncated", Maximum, table, "1 if the table's figures are lower bounds."},
 		OpenLetters:      {"semel.backlog.dead_letters", Gauge, consumer, "Open dead letters."},
 		StoredMessages:   {"semel.backlog.stored_messages", Gauge, []string{"consumer", "state"}, "Messages in the inbox."},
-		StoredAge:        {"semel.backlog.stored_age", Age, consumer, "Age of the oldest among the parked messages and the first 10,000 ready and delayed ones."},
+		StoredAge:        {"semel.backlog.stored_age", Age, consumer, "Age of the oldest stored message. Covers all parked messages, and the first 10,000 ready and delayed messages."},
 		ReadyAge:         {"semel.backlog.ready_age", Age, consumer, "Longest time that a stored message has waited for a worker."},
 		Events:           {"semel.backlog.events", Gauge, []string{"state"}, "Unpublished events."},
 		EventAge:         {"semel.backlog.event_age", Age, []string{"state"}, "Age of the oldest unpublished event."},
 		UnknownCalls:     {"semel.backlog.unknown_calls", Gauge, consumer, "Calls with an unknown outcome."},
 		Losses:           {"semel.backlog.losses", Gauge, consumer, "Losses of database commits that are waiting for an operator's decision."},
-		DeletedRecords:   {"semel.backlog.deleted_records", Gauge, []string{"consumer", "topic"}, "Offsets that Kafka has deleted unread, until an operator accepts their loss."},
+		DeletedRecords:   {"semel.backlog.deleted_records", Gauge, []string{"consumer", "topic"}, "Number of offsets that Kafka deleted before they were read. They are reported until an operator accepts their loss."},
 
 		Concerns:   {"semel.concerns", Maximum, []string{"kind", "subject"}, "1 while this issue requires action."},
 		ConsumerUp: {"semel.backlog.consumer_up", Maximum, consumer, "1 if a process of the consumer is running, 0 if all have stopped."},
@@ -138,7 +138,7 @@ func Catalogue() []Definition {
 
 		ScheduledTimers: {"semel.timers.scheduled", Gauge, consumer, "Timers that are not due yet, up to 100,000. They do not count as backlog."},
 
-		BreakerRateLimited: {"semel.breaker.rate_limited_calls", Counter, breaker, "Admitted calls that hit a rate limit."},
+		BreakerRateLimited: {"semel.breaker.rate_limited_calls", Counter, breaker, "Calls that the breaker allowed and that hit a rate limit."},
 
 		APIRequests: {"semel.api.requests", Counter, []string{"api", "outcome"}, "Requests to an API with idempotency keys, by outcome."},
 	}
