@@ -5,7 +5,7 @@ SHELL := bash
 MAKEFLAGS += --no-print-directory
 
 # DIR narrows make test, test-full and lint to some folders and their subfolders, and RUN to some
-# tests. FLAGS are further flags for go test, or for the benchmarks:
+# tests. FLAGS are further flags for go test, for the benchmarks, or for the server of make docs:
 #
 #   make test-full DIR=inbox RUN=TestReplay_Twice FLAGS=-race
 DIR   =
@@ -105,6 +105,10 @@ fmt: ## format all Go files
 lint: ## check style, package layers and go.mod (DIR=)
 	@scripts/modules.sh check
 	@scripts/modules.sh lint $(or $(DIR),$(call modules,public private))
+
+.PHONY: docs
+docs: ## serve the manual on 127.0.0.1:8000; needs Python and npm
+	@scripts/site.sh serve $(FLAGS)
 
 ##@ On real services, which these targets install and start:
 

@@ -8,7 +8,7 @@ export GOWORK=off
 
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
-tar -cf - --exclude=./.git --exclude=./.services --exclude=./bin . | tar -xf - -C "$copy"
+tar -cf - --exclude=./.git --exclude=./.services --exclude=./.site --exclude=./.cache --exclude=./bin . | tar -xf - -C "$copy"
 cd "$copy"
 
 go version
