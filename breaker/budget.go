@@ -23,15 +23,17 @@ type Budget struct {
 
 // BudgetConfig configures a [Budget]. The zero value is ready to use.
 type BudgetConfig struct {
-	// Ratio is how many retries each first attempt allows. Defaults to 0.1. If it
-	// is negative, first attempts allow no retries.
+	// Ratio is the number of retries that each first attempt adds to the budget. For example, 0.1
+	// allows one retry for every ten first attempts. Defaults to 0.1. If it is negative, first
+	// attempts add no retries.
 	Ratio float64
 
-	// PerSecond is how many additional retries are allowed per second. Defaults to
-	// 10. If it is negative, time adds no retries.
+	// PerSecond is the number of retries that are added to the budget every second, regardless of
+	// the traffic. Defaults to 10. If it is negative, no retries are added over time.
 	PerSecond float64
 
-	// Burst is how many tokens are kept at most. Defaults to 100, at least 1.
+	// Burst is the largest number of unused retries that the budget can save up. The minimum is 1.
+	// Defaults to 100.
 	Burst float64
 }
 

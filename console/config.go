@@ -7,36 +7,35 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Config holds the settings of a [Handler]. With the zero value, the handler
-// refuses every request.
+// Config holds the settings of a [Handler]. With the zero value, the handler denies every request.
 type Config struct {
-	// Authorize returns the rights of a request's sender. The handler calls it
-	// once for each page and each action, possibly concurrently. It must
-	// authenticate the sender, for example by the service's session cookie. If
-	// it is nil, every request is refused.
+	// Authorize returns what the sender of a request is allowed to do. The console calls it once
+	// for each page and each action, possibly from several goroutines at once. The function must
+	// authenticate the sender, for example with your service's session cookie. If it is nil, every
+	// request is denied.
 	Authorize func(r *http.Request) Access
 
 	// Schema is the schema that holds Semel's tables. Defaults to "semel".
 	Schema string
 
-	// Title names the installation on each page, for example "shop,
-	// production". Defaults to none.
+	// Title is a name for this installation that appears on every page, for example "shop,
+	// production". Defaults to no title.
 	Title string
 
-	// PublicURL is the console's address in the browser, for example
-	// "https://ops.example.com/semel/". Set it behind a proxy that ends TLS or
-	// changes the Host header. Forms from this origin are accepted, and with
-	// https the cookie is Secure. An invalid value is reported on each page.
-	// Defaults to the host and the protocol of each request.
+	// PublicURL is the console's address as the browser sees it, for example
+	// "https://ops.example.com/semel/". Set it if the console is behind a proxy that terminates TLS
+	// or changes the Host header. The console accepts forms from this origin, and marks its cookie
+	// as Secure if the URL uses https. If the value is invalid, every page reports that. Defaults
+	// to the host and the protocol of each request.
 	PublicURL string
 
-	// Codec decodes payloads, and encodes edited payloads and the results of
-	// calls. Use the codec of the consumers. Without it, an encoded payload can
-	// be replayed but neither shown nor edited.
+	// Codec decodes payloads for display, and encodes edited payloads and the results of calls. Use
+	// the same codec as your consumers. Without it, an operator can replay an encoded payload, but
+	// cannot view or edit it.
 	Codec handler.Codec
 
-	// Logger receives failed requests, refused forms and failed bulk jobs.
-	// Defaults to [slog.Default].
+	// Logger receives log messages about failed requests, rejected forms and failed bulk
+	// operations. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

@@ -35,55 +35,63 @@ const OneKind = "\x00one" // no name can equal it, because PostgreSQL stores no 
 
 // GuardConfig holds the settings of a version guard. Only Kind is required.
 type GuardConfig struct {
-	// Kind names the type of the entities, such as "order". It keeps order 7 from superseding
-	// customer 7. Guards of one kind share their versions.
+	// Kind is the type of the entities, such as "order". It prevents a version of order 7 from
+	// superseding a version of customer 7. Guards with the same Kind share their stored versions.
 	//
-	// A guard that has already run without a Kind must use [OneKind]. A guard whose Kind changes forgets
-	// its versions, so one outdated message of each entity can run.
+	// If a guard has already run without a Kind, use [OneKind]. If you change a guard's Kind, the
+	// guard no longer finds its stored versions, so one outdated message for each entity can be
+	// handled.
 	Kind string
 
-	// Entity returns the key of the entity that a message describes. An empty
-	// result means that the message is unversioned. It must not block. Defaults to
-	// the message's key. If the entity differs from the key, a guarded [handler.Batch] gets the
-	// message in a call of its own. A guarded [handler.Queued] then needs a round trip for it.
+	// Entity returns the key of the entity that a message describes. If the result is empty, the
+	// message counts as unversioned. The function must not block. Defaults to the message's key.
 	//
-	// Entity and Version get the message as it was received, before the inbox's Config.Key. So
-	// the default entity differs from a key that Config.Key has changed. A timer has no default entity.
+	// If the entity differs from the message's key, a guarded [handler.Batch] receives that message
+	// in a separate call, and a guarded [handler.Queued] needs a round trip for it.
+	//
+	// Entity and Version receive the message as it arrived, before inbox.Config.Key is applied. So
+	// if that function changes the key, the default entity is still the original key. A timer has
+	// no default entity.
 	Entity func(*handler.Message) []byte
 
-	// Version returns the entity version that a message carries, if any. It must
-	// not block. A counter that the producer increments by one is best. With a
-	// time (see [ByTime]), simultaneous changes can run in either order. A value
-	// that compares only as text, such as a CloudEvents sequence, is unsuitable.
-	// Defaults to the message's version. A version of 0 counts only if the message-version
-	// header or a webhook's body states it. Otherwise the message is unversioned.
-	// If you set Message.Version or an outbox Event.Version in Go, count from 1.
+	// Version returns the version of the entity that a message contains, if there is one. The
+	// function must not block. Defaults to the message's version.
+	//
+	// The best version is a counter that the producer increases by one for each change. If you use
+	// a time instead (see [ByTime]), simultaneous changes can be handled in either order. A value
+	// that can only be compared as text, such as a CloudEvents sequence, is not suitable.
+	//
+	// A message's version of 0 counts only if it comes from the message-version header or from a
+	// webhook's body. Otherwise the message is unversioned. So if you set Message.Version or an
+	// outbox Event.Version in Go, start counting at 1.
 	Version func(*handler.Message) (version int64, ok bool)
 
-	// Optional lets a message without an entity or a version run unguarded. Set it only if the guard
-	// also gets messages that cannot be outdated. By default such a message fails with [ErrUnversioned],
-	// as an ordinary attempt, so a corrected deploy heals it.
+	// Optional lets a message that has no entity or no version bypass the guard. Set it only if the
+	// guard also receives messages that cannot be outdated. By default, a message without an entity
+	// or a version fails with [ErrUnversioned]. That failure is retried like any other, so the
+	// message succeeds once you have deployed a fix.
 	//
-	// Timers, thin events of Stripe (see [ByTime]) and tombstones need no version. A tombstone is
-	// a message whose payload is nil.
+	// Timers, Stripe's thin events (see [ByTime]) and tombstones never need a version. A tombstone
+	// is a message whose payload is nil.
 	Optional bool
 
-	// CountGaps counts skipped versions that have not arrived since; see
-	// [Store.Gaps]. It requires versions that increase by one.
+	// CountGaps makes the guard count the versions that were skipped and have not arrived since.
+	// See [Store.Gaps]. It requires versions that increase by one.
 	CountGaps bool
 
-	// Hold, if positive, keeps a version from running before its predecessor. The
-	// message fails with [ErrGap] and is retried after Hold, as with
-	// [handler.RetryAfter]. Each failure counts as an attempt. After the last attempt
-	// the message becomes a dead letter, and a replay runs it despite the gap.
+	// Hold, if positive, is how long a message waits for a retry when the version before it has not
+	// been handled yet. The message fails with [ErrGap], and is retried as it would be after
+	// [handler.RetryAfter]. Each such failure counts as an attempt. After the last attempt, the
+	// message becomes a dead letter, and a replay handles it despite the gap.
 	//
-	// Hold requires versions that increase by one, and inbox.BestEffort ordering without Serial.
-	// Otherwise the missing version would queue behind the held message.
+	// Hold requires versions that increase by one. It also requires inbox.BestEffort ordering
+	// without Serial, because the missing version would otherwise have to wait behind the message
+	// that is waiting for it.
 	Hold time.Duration
 
-	// First is the initial version of every entity. Set it only if the consumer
-	// sees every entity from its creation. Starting at a later version then counts
-	// as a gap. If First is 0, an entity may start at any version.
+	// First is the version at which every entity begins. Set it only if the consumer sees every
+	// entity from its creation. If an entity's first message has a later version, that counts as a
+	// gap. By default, an entity may begin at any version.
 	First int64
 }
 

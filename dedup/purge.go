@@ -24,11 +24,12 @@ const (
 
 // PurgeConfig holds the optional settings of a purge. The zero value works.
 type PurgeConfig struct {
-	// Consumer restricts the purge to one consumer. Empty means all consumers.
+	// Consumer restricts the purge to one consumer. Defaults to all consumers.
 	Consumer string
 
-	// Others adds further consumers to the purge of Consumer, each with its own retention.
-	// One scan of the table then serves them all. It requires Consumer, and defaults to none.
+	// Others lists further consumers to purge together with Consumer, each with its own retention.
+	// All of them are then purged in one scan of the table. You can set this field only if you set
+	// Consumer. Defaults to none.
 	Others map[string]time.Duration
 
 	// Batch is the maximum number of rows that one transaction deletes. Defaults

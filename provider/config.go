@@ -21,46 +21,53 @@ import (
 //
 // A provider with an HTTP API needs URL. For a [Call] it also needs Calls, and usually KeyHeader.
 type Config struct {
-	// URL is the beginning of every [Request], such as "https://api.example.com/v1". Also set it if an
-	// SDK sends the requests. Leave it empty only for another protocol, such as SMTP or gRPC.
+	// URL is the base URL for every [Request], such as "https://api.example.com/v1". Set it even if
+	// an SDK sends the requests. Leave it empty only if the provider uses another protocol, such as
+	// SMTP or gRPC.
 	URL string
 
-	// Name names the provider's circuit breaker in logs and metrics. It also names the rate, which all
-	// providers and processes with that name share. It must hold no secret, and is required without a URL.
-	// Defaults to the host of URL.
+	// Name is the name of the provider's circuit breaker in logs and metrics. All providers and
+	// processes that use the same name also share one rate limit. The name must not contain a
+	// secret. You must set it if the provider has no URL. Defaults to the host of URL.
 	Name string
 
-	// Header is sent with every [Request], for example to carry an API key. An SDK does not get it.
+	// Header contains the headers that are sent with every [Request], such as an API key. They are
+	// not added to requests that an SDK sends.
 	Header http.Header
 
-	// OAuth, if set, logs in with client credentials. All calls of a process share one token until it expires
-	// or the provider refuses it. Only the host of URL gets the token. A login counts towards Rate.
-	// Defaults to no login.
+	// OAuth, if set, makes the provider log in with OAuth client credentials. All calls in a
+	// process share one token, until it expires or the provider rejects it. The token is sent only
+	// to the host of URL. A login counts towards Rate. Defaults to no login.
 	OAuth *clientcredentials.Config
 
-	// KeyHeader is the header in which the provider expects the idempotency key, such as "Idempotency-Key".
-	// It has no default, because a provider ignores a wrong header, and would then execute every repeat.
-	// Leave it empty if the provider has no keys or takes them in the body, or if an SDK sends them.
+	// KeyHeader is the header in which the provider expects the idempotency key, such as
+	// "Idempotency-Key". There is no default, because a provider would ignore a wrong header, and
+	// would then execute every repeated request. Leave it empty if the provider does not support
+	// keys, if it expects them in the body, or if an SDK sends them.
 	KeyHeader string
 
-	// Calls says how the provider treats a repeated request. Use a preset, such as [calls.Stripe], or set
-	// KeyTTL to the time for which the provider remembers an idempotency key. If it has no keys, set KeyTTL
-	// to [calls.NoKeys]. Leave WasItDone nil, and set [Call.WasItDone] instead.
+	// Calls describes how the provider treats a repeated request. Use a preset, such as
+	// [calls.Stripe], or set KeyTTL to the time for which the provider remembers an idempotency
+	// key. If the provider does not support keys, set KeyTTL to [calls.NoKeys]. Leave the field
+	// WasItDone nil, and set [Call.WasItDone] instead.
 	Calls calls.Options
 
-	// Rate is the number of requests that may begin in any period Per, in all processes together. Further
-	// messages wait, and use no attempt. See [calls.Ledger.Rate]. It needs URL. Defaults to no limit.
+	// Rate is the number of requests that may begin within any period of the length Per, counted
+	// over all processes. Further messages wait, which does not count as an attempt. See
+	// [calls.Ledger.Rate]. You can set a rate only if you set URL. Defaults to no limit.
 	Rate int
 
-	// Per is the period of Rate. Defaults to a second.
+	// Per is the period to which Rate refers. Defaults to one second.
 	Per time.Duration
 
-	// Ledger configures the ledger that records the calls. Set its Schema and its Codec if your consumer has them.
+	// Ledger contains the settings of the call ledger, which is the table that records the calls.
+	// If your consumer has a Schema or a Codec, set the same ones here.
 	Ledger calls.Config
 
-	// Transport holds the rare settings of the HTTP client and of the circuit breaker. If you leave
-	// them empty, its RequestTimeout is Calls.Timeout, and its TokenHosts is URL. Set its Name, and not
-	// [Config.Name], to give each of many accounts its own breaker and rate.
+	// Transport contains the less common settings of the HTTP client and the circuit breaker.
+	// Unless you set them, its RequestTimeout is Calls.Timeout, and its TokenHosts contains only
+	// URL. If you call the provider for many accounts, set Transport.Name instead of [Config.Name],
+	// so that each account has its own breaker and rate limit.
 	Transport httpbreaker.Config
 }
 

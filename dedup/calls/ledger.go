@@ -29,29 +29,30 @@ const (
 
 // Config holds the optional settings of a [Ledger]. The zero value works.
 type Config struct {
-	// Schema holds the tables. Defaults to [schema.Default]. If it is empty,
-	// the ledger refuses the calls of a consumer that has another schema.
+	// Schema is the schema that holds Semel's tables. Defaults to [schema.Default]. If you leave it
+	// empty, the call ledger rejects the calls of a consumer that uses a different schema.
 	Schema string
 
-	// Lease is how long a worker holds a call before another worker may take it over.
+	// Lease is how long a call is reserved for one worker before another worker may take it over.
 	// Defaults to [Options.Timeout] plus Grace, which is also the minimum.
 	Lease time.Duration
 
-	// Grace is how long after its timeout a request may still be in transit or
-	// running at the provider. If the database fails after a call, the ledger also retries
-	// recording the outcome for this time. Defaults to 5 s.
+	// Grace is how long a request may still be in transit, or running at the provider, after its
+	// timeout has expired. If the database fails after a call, the call ledger also keeps trying to
+	// record the outcome for this long. Defaults to 5 s.
 	Grace time.Duration
 
-	// MaxResult is the maximum size of a result, in bytes. A call with a larger
-	// result is done and is not repeated; see [ErrNotKept]. Defaults to 1 MiB.
+	// MaxResult is the maximum size of a stored result, in bytes. If a call returns a larger
+	// result, the call still counts as done, and is not repeated. See [ErrNotKept]. Defaults to 1
+	// MiB.
 	MaxResult int
 
-	// StatementTimeout bounds each statement of the ledger, and each wait for a
+	// StatementTimeout limits each SQL statement of the call ledger, and each wait for a
 	// synchronous standby. Defaults to 5 s.
 	StatementTimeout time.Duration
 
-	// Codec encodes stored results and the bodies of providers' errors, usually to encrypt them. If it is
-	// nil, they are stored unchanged.
+	// Codec encodes the stored results and the bodies of the provider's error responses, usually to
+	// encrypt them. By default, results and error responses are stored unchanged.
 	Codec handler.Codec
 
 	// Logger receives warnings and errors. Defaults to [slog.Default].

@@ -47,67 +47,75 @@ const (
 // Options holds the settings of one call. KeyTTL is required, unless AskFirst is set.
 // [Stripe], [Adyen], [PayPal] and [Mollie] return the options for those providers.
 type Options struct {
-	// Timeout limits the context of the call, and that of WasItDone. It should
-	// exceed the provider's longest processing time. Defaults to 10 s.
+	// Timeout limits the duration of the call, and of WasItDone, through their context. It should
+	// be longer than the provider's longest processing time. Defaults to 10 s.
 	Timeout time.Duration
 
-	// KeyTTL is how long the provider remembers an idempotency key, or [NoKeys] if it has
-	// none. Within this time, a call with an unknown outcome is repeated under the same key.
-	// Any negative value means NoKeys. It is required, unless AskFirst is set.
+	// KeyTTL is how long the provider remembers an idempotency key, or [NoKeys] if the provider
+	// does not support such keys. During this time, Semel repeats a call whose outcome is unknown
+	// with the same key. Any negative value means NoKeys. You must set this field unless you set
+	// AskFirst.
 	KeyTTL time.Duration
 
-	// KeyInBody states that the function sends the idempotency key in the request's body or
-	// URL, as Square and AWS expect it. The ledger sees only headers. So if KeyInBody is
-	// false, it does not repeat a call whose HTTP requests had the key in no header. Also set it
-	// if the function changes the key before it sends it, as by hashing it.
+	// KeyInBody declares that your function sends the idempotency key in the request's body or URL,
+	// as Square and AWS require. Semel can see only the headers. So without this setting, it does
+	// not repeat a call whose HTTP requests did not have the key in a header. Also set it if your
+	// function changes the key before sending it, for example by hashing it.
 	KeyInBody bool
 
-	// WasItDone asks the provider about a call whose unknown outcome a repeat
-	// cannot resolve. With Yes it also returns the result. The ledger calls it
-	// after [Call.Deadline]. If it fails, the next attempt calls it again. If it
-	// is nil, such calls go to an operator.
+	// WasItDone asks the provider whether a call took effect, when the outcome is unknown and
+	// repeating the call cannot resolve it. If the answer is Yes, the function also returns the
+	// call's result. Semel calls the function only after [Call.Deadline]. If the function fails,
+	// the next attempt calls it again. By default, an operator must resolve such calls.
 	WasItDone func(ctx context.Context, c Call) (result []byte, answer Answer, err error)
 
-	// AskFirst makes the ledger call WasItDone before every attempt, including the
-	// first. Use it for a provider that has no idempotency keys but can look up
-	// your own reference, such as an invoice number.
+	// AskFirst makes Semel call WasItDone before every attempt, including the first. Use it if the
+	// provider does not support idempotency keys, but can look up a reference of yours, such as an
+	// invoice number.
 	//
-	// Derive that reference in Key. After [No] the ledger makes the call, so WasItDone must answer No
-	// only if an earlier request can no longer take effect. If new work takes a while to appear in the
-	// provider's search, return an error marked by handler.RetryAfter instead.
+	// Derive that reference in Key. If WasItDone returns [No], Semel makes the call, so WasItDone
+	// must return No only if an earlier request can no longer take effect. If new work takes some
+	// time to appear in the provider's search, return an error that is marked with
+	// handler.RetryAfter instead.
 	//
-	// One risk remains without keys. A process can freeze just before it sends, and resume after
-	// another process has made the call. The provider then does the work twice.
+	// Without idempotency keys, one risk remains. A process can freeze just before it sends its
+	// request, and resume after another process has made the call. The provider then does the work
+	// twice.
 	AskFirst bool
 
-	// Key derives the idempotency key from the other fields of the call. It must
-	// be deterministic and return 1 to 255 printable ASCII characters. Defaults to
-	// a hash of consumer, message id, step and [Call.Generation], formatted as a UUID.
-	// The hash reveals nothing about the message. It includes neither database nor schema, so
-	// message ids must be unique across all databases and tenants that share a provider's account.
+	// Key derives the idempotency key from the other fields of the call. It must be deterministic,
+	// and must return 1 to 255 printable ASCII characters. Defaults to a hash of the consumer, the
+	// message id, the step and [Call.Generation], formatted as a UUID.
 	//
-	// Providers store refusals too, so a call needs a new key after a refusal. For a provider with
-	// idempotency keys, the result must therefore include [Call.Generation].
+	// That hash reveals nothing about the message. It does not include the database or the schema,
+	// so message ids must be unique across all databases and tenants that share one account at the
+	// provider.
+	//
+	// A provider also stores its rejection of a request under the key, so a call needs a new key
+	// after it was rejected. If the provider supports idempotency keys, your key must therefore
+	// include [Call.Generation].
 	Key func(c Call) string
 
-	// IsDuplicate reports whether a permanent error of the call means that the provider
-	// received the request before. Such a refusal never leads to a new key, even on the
-	// first attempt. The call is done if WasItDone answers Yes, and otherwise needs an operator.
-	// If IsDuplicate is nil, a refusal of the first attempt means that nothing was done.
+	// IsDuplicate reports whether a permanent error means that the provider has already received
+	// this request. After such an error, the call never receives a new key, even if this was its
+	// first attempt. The call is done if WasItDone returns Yes, and otherwise needs an operator. By
+	// default, a rejection of the first attempt means that nothing was done.
 	IsDuplicate func(err error) bool
 
-	// RateLimitMeansNotDone states that the provider does nothing for a request that it refuses
-	// with 429. That includes each other form of a rate limit in package httpbreaker. The call then
-	// stays as it was before that request, so an earlier unknown outcome stays unknown.
+	// RateLimitMeansNotDone declares that the provider does nothing for a request that it rejects
+	// with a 429. This includes the other forms of a rate limit that package httpbreaker
+	// recognises. After such a rejection, the call has the same state as before the request, so an
+	// earlier unknown outcome remains unknown.
 	//
-	// It does not apply if the function has sent more than one HTTP request, or has followed a
-	// redirect. An SDK's retry counts too, but no request without an effect. The ledger sees only requests
-	// of net/http with the call's context, so any other client must not retry.
+	// The setting does not apply if your function has sent more than one HTTP request, or has
+	// followed a redirect. A retry inside an SDK counts as a further request, but a request without
+	// an effect does not. Semel sees only requests that are sent with net/http and the call's
+	// context, so any other client must not retry.
 	//
-	// If it is false, a 429 has an unknown outcome. Without idempotency keys and
-	// WasItDone, an operator must then resolve the call. With keys, the ledger repeats the call,
-	// but an operator is still needed if the provider refuses that repeat for another reason. The
-	// setting avoids the operator in both cases.
+	// Without this setting, the outcome after a 429 is unknown. If the provider has no idempotency
+	// keys and you have no WasItDone, an operator must then resolve the call. If the provider has
+	// keys, Semel repeats the call, but an operator is still needed if the provider rejects the
+	// repeat for another reason. With this setting, neither case needs an operator.
 	RateLimitMeansNotDone bool
 
 	extras //nolint:unused // request.ExtrasOf reaches it through an interface

@@ -12,15 +12,16 @@ import (
 
 // Config holds the optional settings of a [Bridge]. The zero value works.
 type Config struct {
-	// Describe returns the facts of a delivery that each backend of Watermill keeps in another place.
-	// They are all zero if Describe is nil or panics. It must be safe for concurrent use.
+	// Describe returns the details of a delivery, which each of Watermill's backends stores in a
+	// different place. If the function is nil or panics, all those details are zero. It must be
+	// safe for concurrent use.
 	Describe func(m *message.Message) Delivery
 
 	// DrainTimeout is how long running handlers may continue after the context of [Bridge.Run] has ended.
 	// Keep it below the router's CloseTimeout and the service's ShutdownTimeout. Defaults to 15 s.
 	DrainTimeout time.Duration
 
-	// Logger defaults to [slog.Default].
+	// Logger receives the log messages of the bridge. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

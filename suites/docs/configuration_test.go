@@ -19,12 +19,12 @@ import (
 )
 
 const configurationHead = "# Configuration\n" + `
-Each part of Semel takes one struct of settings, and a zero field selects its default. Most services set only a few: see the [production checklist](../operating/production.md).
-The tables show the default and the meaning of each field. Its docstring has the bounds and the special cases:
+You configure each part of Semel with one struct. If you leave a field at its zero value, Semel uses the default. Most services set only a few fields, which the [production checklist](../operating/production.md) covers.
+The tables show the default and the meaning of each field. For a field's limits and special cases, read its documentation with a command such as this one:
 
 ` + "```sh\ngo doc github.com/semel-go/semel/inbox Config.Lease\n```" + `
 
-The [addresses that the command takes](../operating/connections.md#addresses-on-the-command-line) have a section of their own.
+For the addresses that you pass to the `semel` command, see [Addresses on the command line](../operating/connections.md#addresses-on-the-command-line).
 
 <!-- Generated from the docstrings by: go test ./suites/docs -run TestConfiguration_Reference -update -->
 `
@@ -39,8 +39,9 @@ var (
 	// statesDefault matches the ways in which a docstring says what a zero field means.
 	statesDefault = regexp.MustCompile(`\b[Dd]efaults? to\b|^By default|^(Zero|Empty|Nil|0) |^If (it|[A-Z]\w+) is (nil|0),`)
 
-	// defaultsTo matches the opening words that the heading of the column makes unnecessary.
-	defaultsTo = regexp.MustCompile(`^((It |They )?[Dd]efaults? to|By default,?|(Zero|Empty) (means|is)|If (it|[A-Z]\w+) is (nil|0),) `)
+	// defaultsTo matches the opening words of a sentence in which only a value follows. The heading of the
+	// column makes those words unnecessary.
+	defaultsTo = regexp.MustCompile(`^((It |They )?[Dd]efaults? to|(Zero|Empty) (means|is)) `)
 	orTo       = regexp.MustCompile(`(, (?:or|and|otherwise)) to `)
 )
 
@@ -69,7 +70,10 @@ func TestConfiguration_Cells(t *testing.T) {
 		{"Verb", "Hook", "Hook, if set, runs first.", "", "Runs first."},
 		{"Condition", "Hold", "Hold, if positive, waits. Zero means no wait.", "no wait", "If positive, waits."},
 		{"OnlyDefault", "Logger", "Logger defaults to [slog.Default].", "`slog.Default`", ""},
-		{"TwoDefaults", "Lease", "Lease is a time. Defaults to 60 s. By default, the first is 10 s.", "60 s. By default, the first is 10 s", "A time."},
+		{"TwoDefaults", "Lease", "Lease is a time. Defaults to 60 s. By default, the first is 10 s.", "60 s. By default, the first is 10 s.", "A time."},
+		{"SentenceStaysWhole", "Auto", "Auto recovers. By default, the source pauses.", "By default, the source pauses.", "Recovers."},
+		{"ConditionStaysWhole", "Allow", "Allow decides. If it is nil, all is denied.", "If it is nil, all is denied.", "Decides."},
+		{"SecondSentenceStaysWhole", "Mode", "Mode is a mode. Defaults to A, or to B. By default, it reads, and to do so it waits.", "A, or B. By default, it reads, and to do so it waits.", "A mode."},
 		{"Alternative", "Wait", "Wait is a time. Defaults to 1 s, or to Poll.", "1 s, or Poll", "A time."},
 		{"Pair", "Min Max", "Min and Max bound it. Default to 1 and 2.", "1 and 2", "Bound it."},
 		{"PairInTurn", "Rows Bytes", "Rows limits rows. Bytes limits bytes.", "", "Rows limits rows. Bytes limits bytes."},
@@ -152,13 +156,14 @@ func configTable(t *testing.T, name string, body *ast.StructType) string {
 // the sentences that introduce a field. The default is empty if the docstring states none.
 func fieldCells(doc string, fields []string) (defaults, meaning string) {
 	var quoted string
+	var stated []string
 	for _, sentence := range docSentence.FindAllString(docMarkdown(doc), -1) {
 		introduces := slices.ContainsFunc(fields, func(field string) bool {
 			return strings.Contains(sentence, field) && !strings.Contains(quoted, field)
 		})
 		switch {
 		case statesDefault.MatchString(sentence):
-			defaults += sentence
+			stated = append(stated, strings.TrimSpace(sentence))
 		case introduces:
 			meaning += sentence
 		default:
@@ -166,12 +171,27 @@ func fieldCells(doc string, fields []string) (defaults, meaning string) {
 		}
 		quoted += sentence
 	}
-	defaults = defaultsTo.ReplaceAllString(withoutSubject(defaults, fields), "")
-	defaults = orTo.ReplaceAllString(defaults, "$1 ")
 	if meaning = withoutSubject(meaning, fields); meaning != "" {
 		meaning = strings.ToUpper(meaning[:1]) + meaning[1:]
 	}
-	return strings.TrimSuffix(defaults, "."), meaning
+	return defaultCell(stated, fields), meaning
+}
+
+// defaultCell joins the sentences that state a default. If the first one only gives a value, as in
+// "Defaults to 1 s.", the cell begins with that value. Every other sentence stays whole.
+func defaultCell(sentences, fields []string) string {
+	if len(sentences) == 0 {
+		return ""
+	}
+	first := withoutSubject(sentences[0], fields)
+	if !defaultsTo.MatchString(first) {
+		return strings.Join(sentences, " ")
+	}
+	value := orTo.ReplaceAllString(defaultsTo.ReplaceAllString(first, ""), "$1 ")
+	if len(sentences) == 1 {
+		return strings.TrimSuffix(value, ".")
+	}
+	return value + " " + strings.Join(sentences[1:], " ")
 }
 
 // withoutSubject removes the names of fields from the start of text, because their row shows them already.

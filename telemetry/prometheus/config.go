@@ -11,24 +11,23 @@ import (
 
 // Config holds the optional settings of a [Collector]. The zero value is ready to use.
 type Config struct {
-	// Backlog, if set, is the pool through which each scrape reads the backlogs. Its role
-	// needs the privileges of "semel migrate grants -operator". The collector uses one
-	// connection at a time. Defaults to no backlog metrics.
+	// Backlog, if set, is the pool through which each scrape reads the backlogs from the database.
+	// The pool's role needs the privileges that "semel migrate grants -operator" prints. The
+	// collector uses one connection at a time. Defaults to no backlog metrics.
 	Backlog *pgxpool.Pool
 
 	// Schema is the schema that holds Semel's tables. Defaults to "semel".
 	Schema string
 
-	// Timeout bounds the read of all backlogs, including the wait for a connection. Keep it
-	// below the scrape_timeout of Prometheus. Defaults to 5 s.
+	// Timeout limits the time for reading all backlogs, including the wait for a connection. Keep
+	// it below the scrape_timeout of Prometheus. Defaults to 5 s.
 	Timeout time.Duration
 
 	// Buckets are the increasing upper bounds of the duration histogram, in seconds.
 	// Defaults to 15 bounds from 1 ms to 60 s.
 	Buckets []float64
 
-	// Logger receives a warning when the read of a table starts to fail. Defaults to
-	// [slog.Default].
+	// Logger receives a warning when reading a table begins to fail. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

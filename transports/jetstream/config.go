@@ -24,26 +24,31 @@ const (
 
 // SourceConfig configures a [Source]. URL, Stream and Consumer are required.
 type SourceConfig struct {
-	// URL names a server, such as nats://localhost:4222, or several with commas between them.
+	// URL is the address of a NATS server, such as nats://localhost:4222, or a comma-separated list
+	// of addresses.
 	URL string
 
-	// Stream and Consumer name a durable pull consumer, which must exist. All replicas of a service share it.
+	// Stream and Consumer identify a durable pull consumer, which must already exist. All replicas
+	// of your service share that JetStream consumer.
 	Stream, Consumer string
 
-	// Ordered states that the consumer's MaxAckPending is 1, as Strict ordering needs. Run verifies that.
-	// JetStream then delivers one message at a time, to all replicas together.
+	// Ordered declares that the JetStream consumer's MaxAckPending is 1, which Strict ordering
+	// requires. Run verifies this. JetStream then delivers only one message at a time, however many
+	// replicas you run.
 	Ordered bool
 
-	// FallBackToPosition sets Origin.Position, by which the inbox identifies a message without an id.
-	// The position is the stream, the sequence number and the time of storing. A producer's retry has a new
-	// one, and is processed again. By default, a message without an id becomes a dead letter.
+	// FallBackToPosition makes Semel identify a message that has no id by its position in the
+	// stream. The source then sets Origin.Position, which consists of the stream, the sequence
+	// number and the time at which the message was stored. If a producer sends a message again, the
+	// copy has a new position, and is processed again. By default, a message without an id becomes
+	// a dead letter.
 	FallBackToPosition bool
 
-	// Prefetch is the maximum number of messages that the source holds, from 1 to 10,000. The consumer's
-	// MaxAckPending limits those of all replicas together. Defaults to 200.
+	// Prefetch is the maximum number of unacknowledged messages in this source, from 1 to 10,000.
+	// The JetStream consumer's MaxAckPending limits the total for all replicas. Defaults to 200.
 	Prefetch int
 
-	// Logger defaults to [slog.Default].
+	// Logger receives the source's log messages. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 
@@ -68,13 +73,15 @@ func checkName(field, name string) error {
 	return nil
 }
 
-// PublisherConfig configures a [Publisher]. URL is required, and either Subject or SubjectOf.
+// PublisherConfig configures a [Publisher]. You must set URL, and either Subject or SubjectOf.
 type PublisherConfig struct {
-	// URL names a server, such as nats://localhost:4222, or several with commas between them.
+	// URL is the address of a NATS server, such as nats://localhost:4222, or a comma-separated list
+	// of addresses.
 	URL string
 
-	// Subject is the subject of all messages. A stream must store it. It has at most 3,000 bytes, has no
-	// spaces or wildcards, and does not begin with "$".
+	// Subject is the subject to which all messages are published. It must belong to a stream. It
+	// can have at most 3,000 bytes, must not contain spaces or wildcards, and must not begin with
+	// "$".
 	Subject string
 
 	// SubjectOf returns the subject of each message. It must be safe for concurrent use,

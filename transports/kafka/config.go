@@ -18,42 +18,45 @@ const (
 
 // SourceConfig configures a [Source]. Group and Topics are required.
 type SourceConfig struct {
-	// Group is the consumer group. All processes of one consumer share it.
-	// To notice lost database commits, the source also uses a group with the suffix ".semel".
+	// Group is the Kafka consumer group, which all processes of one consumer share. To detect that
+	// the database has lost commits, the source also uses a second group, whose name has the suffix
+	// ".semel".
 	Group string
 
 	// Topics are the topics to consume.
 	Topics []string
 
-	// DrainTimeout is how long the source waits for the deliveries of a revoked
-	// partition before it releases the partition. It must be at most three
-	// quarters of the rebalance timeout, or the group would remove the member.
-	// Defaults to 30 seconds, or to three quarters of the rebalance timeout if that is less.
+	// DrainTimeout is how long the source waits for the deliveries of a revoked partition before it
+	// releases the partition. It must be at most three quarters of the rebalance timeout, because
+	// the group would otherwise remove this member. Defaults to 30 seconds, or to three quarters of
+	// the rebalance timeout if that is less.
 	DrainTimeout time.Duration
 
-	// WindowRecords and WindowBytes limit the fetched, uncommitted records of
-	// this source. Each partition has an equal share. Fetching of a partition
-	// stops at either limit and resumes at half of both. They default to 10,000
-	// records and 64 MB.
+	// WindowRecords and WindowBytes limit the number and the size of the records that this source
+	// has fetched but not yet committed. Each partition has an equal share of these limits. The
+	// source stops fetching a partition when it reaches either limit, and resumes when it is down
+	// to half of both. They default to 10,000 records and 64 MB.
 	//
-	// WindowRecords also determines how many records count as redelivered after a
-	// crash. Use the same value in all processes of a group.
+	// WindowRecords also determines how many records are marked as redelivered after a crash, so
+	// use the same value in all processes of a group.
 	WindowRecords int
 	WindowBytes   int64
 
-	// AutoRecover makes the source read lost messages again as soon as it notices that the
-	// inbox's database has lost commits. Their events and calls are then made again. One
-	// process with this setting decides for its whole group. But if a topic has a new id, and the source
-	// cannot tell whether it was recreated, an operator must still decide.
+	// AutoRecover makes the source read the affected records again as soon as it detects that the
+	// consumer's database has lost commits. Their handlers then write their events and make their
+	// calls again. If one process has this setting, it applies to the whole group. An operator must
+	// still decide if a topic has a new id, and the source cannot tell whether the topic was
+	// recreated.
 	//
-	// By default the source pauses until an operator runs semel recover.
+	// By default, the source pauses until an operator runs "semel recover".
 	AutoRecover bool
 
-	// Buckets limits the source to the records that its database owns, if several databases
-	// share the topics. It also adds the range to the name of Group. Nil delivers every record.
+	// Buckets restricts the source to the records that belong to its database, if several databases
+	// share the topics. The range of buckets is also appended to the name of the Group. By default,
+	// the source delivers every record.
 	Buckets *Buckets
 
-	// Logger defaults to [slog.Default].
+	// Logger receives the source's log messages. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

@@ -35,18 +35,20 @@ type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 type SourceConfig struct {
 	// --- The queue and its consumer ---
 
-	// URL is the broker: amqp://user:password@host:port/vhost, or amqps.
-	// It may list several nodes, as in amqp://user:password@a,b,c/vhost; see the
-	// package comment. It never appears in a log line or an error.
+	// URL is the address of the broker, in the form amqp://user:password@host:port/vhost, or with
+	// amqps for TLS. It can list several nodes, as in amqp://user:password@a,b,c/vhost. See
+	// "Several nodes" in the package documentation. The URL never appears in a log message or an
+	// error.
 	URL string
 
-	// Queue is the queue to consume. It must be durable, and neither exclusive nor auto-delete. The source
-	// warns at startup if the queue has a limit that drops messages and no dead letter exchange. See the
-	// package comment.
+	// Queue is the queue to consume. It must be durable, and must be neither exclusive nor
+	// auto-delete. The source logs a warning at startup if the queue has a limit that drops
+	// messages, but has no dead letter exchange. See "Queues that drop messages" in the package
+	// documentation.
 	Queue string
 
-	// Declare, if set, declares the queue, exchange and bindings on each new
-	// channel. It must not keep the channel. If Declare is nil, the queue must
+	// Declare, if set, declares the queue, the exchange and the bindings each time that the source
+	// opens a channel. The function must not keep the channel. By default, the queue must already
 	// exist.
 	Declare func(ch *amqp.Channel) error
 
@@ -55,78 +57,83 @@ type SourceConfig struct {
 	// to 200.
 	Prefetch int
 
-	// Exclusive makes the source the only consumer of a classic queue, which
-	// keeps the messages in order; see the package comment. While another
-	// consumer has the queue, the source retries at least every five seconds. Run
-	// refuses a quorum queue, which does not enforce exclusivity.
+	// Exclusive makes the source the only consumer of a classic queue, which keeps the messages in
+	// order. See "Order" in the package documentation. While another consumer is reading the queue,
+	// the source tries again at least every five seconds. Run returns an error for a quorum queue,
+	// because quorum queues do not enforce exclusivity.
 	//
-	// This is AMQP's exclusive consumer. Do not declare the queue itself as exclusive: the broker deletes
-	// such a queue with its connection.
+	// This setting creates what AMQP calls an exclusive consumer. Do not declare the queue itself
+	// as exclusive, because the broker deletes such a queue when its connection closes.
 	Exclusive bool
 
-	// SingleActiveConsumer states that the queue was declared with
-	// x-single-active-consumer, which keeps the messages in order; see the
-	// package comment. If its permissions allow, the source verifies this, and
-	// Run refuses a queue without the argument. Otherwise the source logs a warning.
+	// SingleActiveConsumer tells the source that the queue was declared with
+	// x-single-active-consumer, which keeps the messages in order. See "Order" in the package
+	// documentation. If the source has the necessary permissions, it verifies this, and Run returns
+	// an error if the queue lacks that argument. Without those permissions, the source logs a
+	// warning.
 	SingleActiveConsumer bool
 
-	// ConsumerTag names the consumer in the broker's management UI, in at most
-	// 255 bytes. Defaults to "semel-" and a random suffix.
+	// ConsumerTag is the consumer's name in the broker's management UI. It can have at most 255
+	// bytes. Defaults to "semel-" followed by a random suffix.
 	ConsumerTag string
 
 	// --- Shutdown, pauses and redeliveries ---
 
-	// DrainTimeout is how long Run waits for its deliveries after its context has
-	// ended. A negative value means no limit. Defaults to 40 s, so that the
-	// inbox's own drain timeout and grace period expire first.
+	// DrainTimeout is how long Run waits for the deliveries in progress after its context has been
+	// cancelled. A negative value means no limit. Defaults to 40 s. That leaves enough time for the
+	// consumer's own DrainTimeout and WatchdogGrace to expire first.
 	DrainTimeout time.Duration
 
-	// HoldTime is how long one pause keeps the prefetched messages of a quorum queue. Keeping them is called
-	// a hold. After that time they return to the broker, which counts each return against its delivery limit.
-	// If negative, every pause returns them immediately. Defaults to 5 minutes, and to 1 minute for a source
-	// that keeps order, because its standby gets no messages meanwhile.
+	// HoldTime is how long the source keeps the prefetched messages of a quorum queue while the
+	// consumer is paused. Keeping them is called a hold. When the time is up, the source returns
+	// the messages to the broker, which counts each return towards its delivery limit. If the value
+	// is negative, every pause returns the messages immediately. Defaults to 5 minutes, or to 1
+	// minute for a source that keeps messages in order. The shorter time is used because the
+	// standby of such a source receives no messages during a hold.
 	//
-	// The inbox can end a pause to test a dependency in its Config.Gates, and the next pause starts a new
-	// hold. Only HoldAge limits such a series.
+	// The consumer can interrupt a pause to test a dependency in its Config.Gates, and the next
+	// pause then begins a new hold. Only HoldAge limits such a series of holds.
 	//
-	// On a classic queue, HoldTime limits how long a paused source that keeps
-	// order waits for its started messages. Its standby then takes over. If HoldTime
-	// is negative, that limit is 1 minute.
+	// On a classic queue, HoldTime limits how long a paused source that keeps messages in order
+	// waits for the messages that are being handled. Its standby then takes over. If HoldTime is
+	// negative, that limit is 1 minute.
 	HoldTime time.Duration
 
-	// HoldAge ends a hold when the oldest unacknowledged delivery, started or not,
-	// reaches this age. Keep it below the broker's consumer timeout, which is 30
-	// minutes by default. It must not be negative. Defaults to 15 minutes.
+	// HoldAge is the age of the oldest unacknowledged delivery at which a paused source returns its
+	// messages to the broker. It does not matter whether that delivery's handler has started. Keep
+	// the value below the broker's consumer timeout, which is 30 minutes by default. It must not be
+	// negative. Defaults to 15 minutes.
 	HoldAge time.Duration
 
-	// StoreAfter is the x-delivery-count from which the inbox stores a message in
-	// its table and acknowledges it, so that the broker cannot drop it. A negative
-	// value turns that off. Defaults to 10. If the queue was declared with a delivery
-	// limit below 20, the default is half of that limit, but at least 3 and never more
-	// than the limit. Set StoreAfter if a policy lowers the limit: the source cannot
-	// see policies.
+	// StoreAfter is the x-delivery-count at which Semel stores a message in the inbox table and
+	// acknowledges it, so that the broker cannot drop it. A negative value turns this off. Defaults
+	// to 10.
+	//
+	// If the queue was declared with a delivery limit below 20, the default is half of that limit,
+	// but at least 3 and never more than the limit. The source cannot see policies, so set
+	// StoreAfter yourself if a policy lowers the limit.
 	StoreAfter int
 
 	// --- Connection and logging ---
 
-	// ConnectTimeout bounds dialling, TLS and the AMQP handshake together, for
-	// each node. Defaults to 10 s.
+	// ConnectTimeout limits the total time for connecting to one node, including TLS and the AMQP
+	// handshake. Defaults to 10 s.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout bounds each request and each write to the broker. On a
-	// timeout the source closes the connection. Defaults to 10 s.
+	// RequestTimeout limits each request and each write to the broker. After a timeout, the source
+	// closes the connection. Defaults to 10 s.
 	RequestTimeout time.Duration
 
-	// AMQP holds the client library's options: TLS, SASL, frame size, heartbeat
-	// (10 s by default). Its Dial and Recovery must be nil, because this package
-	// manages the socket and reconnects.
+	// AMQP contains the options of the client library, such as TLS, SASL, the frame size and the
+	// heartbeat. The heartbeat is 10 s unless you set it. The fields Dial and Recovery must be nil,
+	// because this package manages the socket and reconnects by itself.
 	AMQP amqp.Config
 
-	// Dial replaces the plain TCP dialler, for example for a proxy. It receives
-	// the address of the node that the source tries next.
+	// Dial replaces the plain TCP dialler, for example to connect through a proxy. It receives the
+	// address of the node that the source is about to try.
 	Dial DialFunc
 
-	// Logger receives operational events. Defaults to [slog.Default].
+	// Logger receives the source's log messages. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 
@@ -177,29 +184,31 @@ func (c SourceConfig) link() link {
 type PublisherConfig struct {
 	// --- Destination ---
 
-	// URL is the broker: amqp://user:password@host:port/vhost, or amqps.
-	// It may list several nodes, as in amqp://user:password@a,b,c/vhost; see the
-	// package comment. It never appears in a log line or an error.
+	// URL is the address of the broker, in the form amqp://user:password@host:port/vhost, or with
+	// amqps for TLS. It can list several nodes, as in amqp://user:password@a,b,c/vhost. See
+	// "Several nodes" in the package documentation. The URL never appears in a log message or an
+	// error.
 	URL string
 
-	// Exchange is where messages are published. Empty is the broker's default
+	// Exchange is the exchange to which messages are published. Defaults to the broker's default
 	// exchange, which routes by queue name.
 	Exchange string
 
-	// ExchangeOf, if set, selects the exchange of each message and replaces
-	// Exchange. Use outbox.AggregateType for one exchange per aggregate type. It
-	// must be safe for concurrent use and must not change the message.
+	// ExchangeOf, if set, returns the exchange for each message, and is used instead of Exchange.
+	// To have one exchange for each aggregate type, use outbox.AggregateType. The function must be
+	// safe for concurrent use, and must not change the message.
 	ExchangeOf func(*handler.Message) string
 
-	// RoutingKey gives a message's routing key. Defaults to the message's type.
-	// It must be safe for concurrent use and must not change the message.
+	// RoutingKey returns the routing key for a message. Defaults to the message's type. The
+	// function must be safe for concurrent use, and must not change the message.
 	RoutingKey func(*handler.Message) string
 
-	// Declare, if set, declares exchanges, queues and bindings on each new
-	// channel. If Declare is nil, the exchanges must exist.
+	// Declare, if set, declares exchanges, queues and bindings each time that the publisher opens a
+	// channel. By default, the exchanges must already exist.
 	//
-	// If one exists with another type or other arguments, the broker answers with 406, and a relay refuses
-	// to start. A running relay reports that conflict, and resumes after the repair.
+	// If an exchange or a queue already exists with a different type or different arguments, the
+	// broker responds with 406, and a relay fails to start. A relay that is already running reports
+	// the conflict, and resumes once you have resolved it.
 	Declare func(ch *amqp.Channel) error
 
 	// --- Limits ---
@@ -208,30 +217,31 @@ type PublisherConfig struct {
 	// wait. Defaults to 500.
 	Window int
 
-	// MaxPayload is the largest payload in bytes; a larger one fails
-	// permanently without being sent. If the broker's max_message_size is lower,
-	// a message above that fails in the same way after it was sent. Defaults to 16 MB.
+	// MaxPayload is the size of the largest payload that the publisher sends, in bytes. A larger
+	// message fails permanently without being sent. If the broker's max_message_size is lower, a
+	// message above that size also fails permanently, but only after it has been sent. Defaults to
+	// 16 MB.
 	MaxPayload int
 
 	// --- Connection and logging ---
 
-	// ConnectTimeout bounds dialling, TLS and the AMQP handshake together, for
-	// each node. Defaults to 10 s.
+	// ConnectTimeout limits the total time for connecting to one node, including TLS and the AMQP
+	// handshake. Defaults to 10 s.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout bounds each request, each write, and the wait for the next
-	// confirm. On a timeout the publisher closes the connection. The timeout is
-	// suspended while the broker blocks publishers. Defaults to 10 s.
+	// RequestTimeout limits each request, each write, and the wait for the next confirmation. After
+	// a timeout, the publisher closes the connection. The timeout is suspended while the broker is
+	// blocking publishers. Defaults to 10 s.
 	RequestTimeout time.Duration
 
-	// AMQP holds the client library's own options; see [SourceConfig.AMQP].
+	// AMQP contains the options of the client library. See [SourceConfig.AMQP].
 	AMQP amqp.Config
 
-	// Dial replaces the plain TCP dialler, for example for a proxy. It receives
-	// the address of the node that the publisher tries next.
+	// Dial replaces the plain TCP dialler, for example to connect through a proxy. It receives the
+	// address of the node that the publisher is about to try.
 	Dial DialFunc
 
-	// Logger receives operational events. Defaults to [slog.Default].
+	// Logger receives the publisher's log messages. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

@@ -28,45 +28,50 @@ type SourceConfig struct {
 	// QueueURL is the queue to consume, which must exist. The URL of a FIFO queue ends in ".fifo".
 	QueueURL string
 
-	// UnwrapSNS reads the JSON envelope of an SNS subscription without raw message delivery.
-	// Its Message becomes the payload, and its attributes become headers, beside sns-topic-arn
-	// and sns-subject. SNS's MessageId and Timestamp apply unless the message has its own.
-	// That id survives a redrive, but a producer that publishes again gets a new one.
+	// UnwrapSNS makes the source remove the JSON envelope that an SNS subscription adds when raw
+	// message delivery is off. The envelope's Message becomes the payload. Its attributes become
+	// headers, and the source adds the headers sns-topic-arn and sns-subject. If the message has no
+	// id or time of its own, the MessageId and Timestamp from SNS are used. That id stays the same
+	// after a redrive, but if a producer publishes the message again, the copy has a new id.
 	//
-	// A body without such an envelope stays unchanged. The signature is not checked.
-	// Raw message delivery has no envelope, and so lacks SNS's id.
+	// A body without such an envelope is left unchanged. The envelope's signature is not checked.
+	// With raw message delivery there is no envelope, so the id from SNS is not available.
 	//
-	// Set this option and UnwrapEventBridge before the first message arrives. A dead letter that
-	// was stored with its envelope is not unwrapped in a replay.
+	// Set this option and UnwrapEventBridge before the first message arrives. If a dead letter was
+	// stored with its envelope, a replay does not remove the envelope.
 	UnwrapSNS bool
 
-	// UnwrapEventBridge reads an EventBridge event, also inside an unwrapped SNS envelope.
-	// Its detail becomes the payload. Its id, detail-type, source and time apply unless
-	// headers give these fields. The headers eventbridge-account, eventbridge-region, eventbridge-resource and
-	// eventbridge-replay-name hold its account, region, resources and replay-name. Further fields are dropped.
-	// A producer that puts an event again gets a new id. A replay from an archive, or a copy in another
-	// region, may get one too.
+	// UnwrapEventBridge makes the source remove the envelope of an EventBridge event, even inside
+	// an SNS envelope that UnwrapSNS has removed. The event's detail becomes the payload. Its id,
+	// detail-type, source and time are used unless the message's headers provide those fields. Its
+	// account, region, resources and replay-name become the headers eventbridge-account,
+	// eventbridge-region, eventbridge-resource and eventbridge-replay-name. All other fields are
+	// dropped.
 	//
-	// The rule must pass on the whole event, without an input path or transformer. A body that is
-	// not such an event stays unchanged.
+	// If a producer sends an event again, the copy has a new id. An event that is replayed from an
+	// archive, or copied to another region, may also have a new id.
+	//
+	// The EventBridge rule must pass on the whole event, without an input path or a transformer. A
+	// body that is not such an event is left unchanged.
 	UnwrapEventBridge bool
 
-	// FallBackToMessageID identifies a message that has no other id by SQS's MessageId.
-	// A redrive from a dead-letter queue changes that id, and so does a producer's retry.
-	// Such a duplicate is processed again. By default, a message without an id becomes a dead letter.
+	// FallBackToMessageID makes Semel identify a message that has no other id by the MessageId from
+	// SQS. That id changes after a redrive from a dead-letter queue, and when a producer sends the
+	// message again, so such a duplicate is processed again. By default, a message without an id
+	// becomes a dead letter.
 	FallBackToMessageID bool
 
-	// Prefetch is the maximum number of messages that the source holds, from 1 to 10,000.
-	// Each has up to 1 MiB. Under a backlog, the source runs one concurrent receive for every 20 messages
-	// of Prefetch. Defaults to 200.
+	// Prefetch is the maximum number of received messages that the source keeps at a time, from 1
+	// to 10,000. Each message can have up to 1 MiB. While the queue has a backlog, the source runs
+	// one concurrent receive request for every 20 messages of Prefetch. Defaults to 200.
 	Prefetch int
 
-	// WaitTime is the duration of a long poll, in whole seconds from 1 to 20. An idle source
-	// pays for one receive in that time, and its shutdown can take as long. A timeout of your
-	// HTTP client must be longer. Defaults to 5 s.
+	// WaitTime is the duration of a long poll, in whole seconds from 1 to 20. An idle source makes
+	// one billed receive request in each such period, and its shutdown can take that long. If your
+	// HTTP client has a timeout, it must be longer than this time. Defaults to 5 s.
 	WaitTime time.Duration
 
-	// Logger defaults to [slog.Default].
+	// Logger receives the source's log messages. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 
@@ -90,17 +95,19 @@ func (c SourceConfig) validate() error {
 
 // PublisherConfig configures a [Publisher]. Either QueueURL or QueueURLOf must be set.
 type PublisherConfig struct {
-	// QueueURL is the queue of all messages. The URL of a FIFO queue ends in ".fifo".
+	// QueueURL is the queue to which all messages are sent. The URL of a FIFO queue ends in
+	// ".fifo".
 	QueueURL string
 
 	// QueueURLOf returns the queue of each message. It must be safe for concurrent use,
 	// and must not change the message.
 	QueueURLOf func(*handler.Message) string
 
-	// TenantOf returns the message group for a standard queue, by which SQS's fair queues tell tenants apart.
-	// An empty result sets no group. A result that SQS would refuse is hashed like a key: see the package
-	// comment. TenantOf is not called for a FIFO queue, whose group is the key. It must be safe for concurrent
-	// use. Defaults to no group.
+	// TenantOf returns the message group for a message in a standard queue, which the fair queues
+	// of SQS use to distinguish tenants. If the result is empty, the message has no group. A result
+	// that SQS would reject is hashed, as "Wire format" in the package documentation describes for
+	// keys. The function is not called for a FIFO queue, where the group is the message's key. It
+	// must be safe for concurrent use. Defaults to no group.
 	TenantOf func(*handler.Message) string
 }
 

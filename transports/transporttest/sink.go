@@ -21,14 +21,14 @@ var errIncomplete = errors.New("delivery is not complete")
 // SinkConfig configures a [Sink]. The zero value takes every delivery and
 // leaves it to the test.
 type SinkConfig struct {
-	// Settle settles each delivery before Deliver returns.
+	// Settle makes the sink settle each delivery before Deliver returns.
 	Settle bool
 
-	// Limit is the number of deliveries in flight at which Deliver blocks, as a
-	// full inbox does. Zero means no limit.
+	// Limit is the number of unfinished deliveries at which Deliver blocks, as it does when a real
+	// consumer is full. Zero means no limit.
 	Limit int
 
-	// Deadline bounds every wait. Defaults to a minute.
+	// Deadline limits the duration of every wait. Defaults to one minute.
 	Deadline time.Duration
 }
 

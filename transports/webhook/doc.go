@@ -161,7 +161,7 @@
 //
 // If a circuit breaker in [PublisherConfig.Transport] blocks a request, the event waits, which does
 // not count as an attempt. The documentation of package httpbreaker lists the accepted forms of
-// Retry-After, and the quota headers that can replace it.
+// Retry-After, and docs/reference/rate-limits.md lists the quota headers that can replace it.
 //
 // The publisher itself never resends a request. Retries are up to the caller of Publish, which is
 // usually the relay. Any 2xx response confirms the event, even if it is a login page or comes from

@@ -17,7 +17,8 @@ import (
 // Most providers also need [HMACConfig.Prefix] or [HMACConfig.Encoding] for the form of the signature,
 // and [HMACConfig.ID] and [HMACConfig.Type] to find the event's id and type in the body.
 type HMACConfig struct {
-	// Name is the default of [Config.Endpoint]. Defaults to "hmac".
+	// Name is the name of the preset, which is used if [Config.Endpoint] is empty. Defaults to
+	// "hmac".
 	Name string
 
 	// --- The signature ---
@@ -29,68 +30,75 @@ type HMACConfig struct {
 	// Defaults to [Text], which uses the bytes unchanged.
 	KeyForm Encoding
 
-	// Header holds the signature.
+	// Header is the name of the request header that contains the signature.
 	Header string
 
-	// Prefix precedes each signature, for example "sha256=" or "v1=". Signatures
-	// without it are skipped.
+	// Prefix is the text in front of each signature, for example "sha256=" or "v1=". Signatures
+	// without this prefix are ignored.
 	Prefix string
 
-	// Separator separates multiple signatures. Empty means a single signature.
-	// Blanks around a separator are ignored.
+	// Separator is the text between the signatures, if the header can contain several. Spaces
+	// around a separator are ignored. By default, the header contains a single signature.
 	Separator string
 
-	// Algorithm defaults to [SHA256].
+	// Algorithm is the hash function of the HMAC. Defaults to [SHA256].
 	Algorithm Algorithm
 
-	// Encoding of a signature: [Hex], [Base64] or [Base64URL]. Defaults to [Hex].
+	// Encoding is the format in which a signature is written: [Hex], [Base64] or [Base64URL].
+	// Defaults to [Hex].
 	Encoding Encoding
 
 	// --- The signed content and time ---
 
-	// Template defines the signed content: literal text and the placeholders {id},
-	// {timestamp}, {url} and {body}, each at most once. {body} is required.
-	// Defaults to "{body}".
+	// Template defines the content that is signed. It consists of literal text and the placeholders
+	// {id}, {timestamp}, {url} and {body}. Each placeholder may appear at most once, and {body} is
+	// required. Defaults to "{body}".
 	Template string
 
-	// URL is the value of {url}: the address as configured at the provider. It is
-	// never taken from the request, which proxies rewrite.
+	// URL is the value of the placeholder {url}, which is your endpoint's address as you have
+	// configured it at the provider. It is never taken from the request, because proxies rewrite
+	// the request's URL.
 	URL string
 
-	// TimestampHeader holds the signing time. TimestampUnit is its unit,
-	// [time.Second] or [time.Millisecond], and has no default. {timestamp}
-	// requires both. TimestampHeader without {timestamp} is an error, because an
-	// unsigned time can be forged.
+	// TimestampHeader is the name of the header that contains the time of signing. TimestampUnit is
+	// the unit of that time, either [time.Second] or [time.Millisecond], and has no default. The
+	// placeholder {timestamp} requires both fields. It is an error to set TimestampHeader if the
+	// Template has no {timestamp}, because an unsigned time can be forged.
 	TimestampHeader string
 	TimestampUnit   time.Duration
 
-	// TimestampPrefix replaces TimestampHeader if the time is one of the parts of
-	// Header: "ts=" for "ts=...;h1=...". It needs Separator and Prefix.
+	// TimestampPrefix is used instead of TimestampHeader if the time is a part of the signature's
+	// header. For example, if the header has the form "ts=...;h1=...", the prefix is "ts=". You
+	// must also set Separator and Prefix.
 	TimestampPrefix string
 
 	// --- Reading the message ---
 
-	// IDHeader holds the id of the message. It is signed only if Template contains
-	// {id}. Otherwise an attacker can replay a captured request under another id.
+	// IDHeader is the name of the header that contains the message's id. That id is signed only if
+	// Template contains {id}. Otherwise an attacker can send a captured request again with a
+	// different id.
 	IDHeader string
 
-	// ID, Type, Key, Version and OccurredAt locate those fields in a JSON body.
-	// They are JSON pointers (RFC 6901) such as "/data/id". OccurredAt must point
-	// to a time in a form that the package documentation lists. Version must point to
-	// an integer, which may be 0. ID is for providers without IDHeader.
+	// ID, Type, Key, Version and OccurredAt are the locations of those fields in a JSON body. Each
+	// is a JSON pointer (RFC 6901), such as "/data/id". OccurredAt must point to a time in one of
+	// the forms that the package documentation lists. Version must point to an integer, which may
+	// be 0. Use ID if the provider does not send the id in a header.
 	ID, Type, Key, Version, OccurredAt string
 
-	// TypeHeader holds the type. It is not signed.
+	// TypeHeader is the name of the header that contains the message's type. That header is not
+	// signed.
 	TypeHeader string
 
-	// CloudEvents reads id, type and time from a CloudEvent in binary or structured
-	// mode, instead of IDHeader or ID. The id is source, one space, id. In binary
-	// mode these attributes are headers, and the signature does not cover them.
+	// CloudEvents makes the preset read the id, the type and the time from a CloudEvent in binary
+	// or structured mode, instead of using IDHeader or ID. The message's id then consists of the
+	// event's source, a space, and the event's id. In binary mode, these attributes are headers, so
+	// the signature does not cover them.
 	CloudEvents bool
 
-	// Events, if set, reads a verified request, as [Provider.Events] does. Use it
-	// if a request holds several events, or if an id has several parts. It replaces
-	// the JSON pointers, TypeHeader and CloudEvents. IDHeader then only fills {id}.
+	// Events, if set, extracts the events from a verified request, in the same way as
+	// [Provider.Events]. Use it if a request contains several events, or if an id consists of
+	// several parts. It replaces the JSON pointers, TypeHeader and CloudEvents. IDHeader is then
+	// used only for the placeholder {id}.
 	Events func(r *Request) []Event
 
 	// ContentTypes lists the accepted content types. Defaults to application/json

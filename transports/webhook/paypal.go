@@ -28,22 +28,25 @@ const (
 
 // PayPalConfig holds the optional settings of [PayPal]. The zero value suits a live account.
 type PayPalConfig struct {
-	// Sandbox accepts the certificates of PayPal's sandbox as well as the live ones.
+	// Sandbox makes the preset accept the certificates of PayPal's sandbox in addition to the live
+	// ones.
 	Sandbox bool
 
-	// Client fetches the certificates, for example through a proxy. The preset follows
-	// no redirect, whatever Client allows. Defaults to [http.DefaultClient].
+	// Client is the HTTP client that fetches PayPal's certificates. Set it to use a proxy, for
+	// example. The preset never follows a redirect, even if this client allows it. Defaults to
+	// [http.DefaultClient].
 	Client *http.Client
 
-	// Roots, if set, are the authorities to which a certificate must lead. PayPal's file
-	// may lack the intermediate certificate, so add that too.
+	// Roots, if set, are the certificate authorities to which the chain of PayPal's certificate
+	// must lead. PayPal's file may lack the intermediate certificate, so add that certificate too.
 	//
-	// By default, a certificate needs no chain if Client has verified the TLS connection
-	// to PayPal's host. If Client has not, the certificate must lead to the system's roots.
+	// By default, the chain must lead to the system's roots, unless Client has verified the TLS
+	// connection to PayPal's host, in which case no chain is needed.
 	Roots *x509.CertPool
 
-	// TestKey, if set, replaces PayPal in tests. [Preset.Sign] needs it. The preset then
-	// accepts only the signatures of this key, and fetches nothing.
+	// TestKey, if set, is a key that takes the place of PayPal's in tests. [Preset.Sign] needs it.
+	// The preset then accepts only signatures that were made with this key, and fetches no
+	// certificates.
 	TestKey *rsa.PrivateKey
 }
 

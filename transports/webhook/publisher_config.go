@@ -20,44 +20,44 @@ import (
 // PublisherConfig holds the optional settings of a [Publisher]. The zero value
 // works.
 type PublisherConfig struct {
-	// MoreSecrets each add a signature to every request. Use them during a
-	// rotation to sign with both the old and the new secret.
+	// MoreSecrets are additional secrets, each of which adds another signature to every request.
+	// Use them while you rotate a secret, to sign with both the old and the new one.
 	MoreSecrets []string
 
-	// IdempotencyKey returns the Idempotency-Key of a message: up to 255 printable
-	// ASCII characters, the same for each attempt. An empty result omits the
-	// header. It must be safe for concurrent use and must not modify the message.
-	// Defaults to the message id.
+	// IdempotencyKey returns the value of the Idempotency-Key header for a message. The value can
+	// have up to 255 printable ASCII characters, and must be the same in every attempt. If it is
+	// empty, the header is omitted. The function must be safe for concurrent use, and must not
+	// modify the message. Defaults to the message's id.
 	IdempotencyKey func(msg *handler.Message) string
 
-	// Concurrency is the maximum number of requests in flight. Further messages
-	// wait for up to half of their attempt's time. A relay stays within this
-	// limit. Defaults to 100.
+	// Concurrency is the maximum number of requests in progress. Further messages wait for up to
+	// half of the time that their attempt is allowed to take. A relay never exceeds this limit.
+	// Defaults to 100.
 	Concurrency int
 
-	// ConnectTimeout bounds connecting, and the TLS handshake after it, of the default
-	// Transport. Defaults to 3 seconds.
+	// ConnectTimeout limits the time for connecting, and for the TLS handshake that follows. It
+	// applies only to the default Transport. Defaults to 3 seconds.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout bounds a request until its status arrives. A request
-	// also gets at most 90% of the attempt's remaining time. This distinguishes a
-	// hanging endpoint from an expired attempt. Defaults to 20 seconds.
+	// RequestTimeout limits the time from the beginning of a request until its status arrives. A
+	// request may also use at most 90% of the time that remains for its attempt. That lets the
+	// publisher distinguish an endpoint that hangs from an attempt that has run out of time.
+	// Defaults to 20 seconds.
 	RequestTimeout time.Duration
 
-	// AllowPlain allows an http URL for a remote host. An intermediary can then
-	// read the events and forge confirmations.
+	// AllowPlain allows a URL with plain http for a remote host. An intermediary can then read the
+	// events, and forge confirmations.
 	AllowPlain bool
 
-	// Transport sends the requests. Set it to use a proxy or custom certificates.
-	// It must not follow redirects or resend requests. Defaults to a transport
-	// that uses ConnectTimeout, and closes idle and unresponsive connections as package httpbreaker
-	// describes.
+	// Transport sends the requests. Set it to use a proxy or your own certificates. It must not
+	// follow redirects or resend requests. Defaults to a transport that uses ConnectTimeout, and
+	// closes idle and unresponsive connections in the same way as package httpbreaker.
 	Transport http.RoundTripper
 
 	// Clock returns the time to sign. Defaults to [time.Now].
 	Clock func() time.Time
 
-	// Logger reports repeated rejections of the signature. Defaults to
+	// Logger receives a log message when the endpoint repeatedly rejects the signature. Defaults to
 	// [slog.Default].
 	Logger *slog.Logger
 }
