@@ -24,7 +24,7 @@ The tables show the default and the meaning of each field. For a field's limits 
 
 ` + "```sh\ngo doc github.com/semel-go/semel/inbox Config.Lease\n```" + `
 
-For the addresses that you pass to the `semel` command, see [Addresses on the command line](../operating/connections.md#addresses-on-the-command-line).
+For the addresses that you pass on the command line, see [Connections](../operating/connections.md#addresses-on-the-command-line).
 
 <!-- Generated from the docstrings by: go test ./suites/docs -run TestConfiguration_Reference -update -->
 `
