@@ -208,8 +208,8 @@ func (r *seatReservation) release() {
 	ss.serve()
 }
 
-// serve hands out seats to the waiting requests. If a seat remains, it wakes the callers of [seats.Free]:
-// the inbox's queues of messages that wait for this breaker. The caller holds mu.
+// serve hands out seats to the waiting requests. If a seat remains, it wakes the backlogs that have called
+// [seats.Free]. The caller holds mu.
 func (ss *seats) serve() {
 	ss.waiting = slices.DeleteFunc(ss.waiting, ss.grant) // each reservation that gets a seat leaves the queue
 	if len(ss.taken) >= ss.size {
