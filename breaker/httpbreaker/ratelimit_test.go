@@ -117,7 +117,7 @@ func TestRateLimit_Hold(t *testing.T) {
 	tests := []struct {
 		name, retryAfter string
 		refused          []byte
-		hasBacklog       bool
+		allowsBacklog    bool
 		timeout          time.Duration
 		wantSleep        time.Duration
 		wantLeft         time.Duration // 0: the request is sent
@@ -126,7 +126,7 @@ func TestRateLimit_Hold(t *testing.T) {
 		{name: "TwoMessages", retryAfter: "2", refused: []byte{1, 2}, timeout: time.Hour, wantSleep: 2 * time.Second},
 		{name: "OutsideAnInbox", retryAfter: "2", refused: []byte{0}, timeout: time.Hour, wantSleep: 2 * time.Second},
 		{name: "LongHold", retryAfter: "60", refused: []byte{1, 2}, timeout: time.Hour, wantSleep: 2500 * time.Millisecond, wantLeft: 57500 * time.Millisecond},
-		{name: "InABacklog", retryAfter: "2", refused: []byte{1, 2}, hasBacklog: true, timeout: time.Hour, wantLeft: 2 * time.Second},
+		{name: "InABacklog", retryAfter: "2", refused: []byte{1, 2}, allowsBacklog: true, timeout: time.Hour, wantLeft: 2 * time.Second},
 		{name: "ShortDeadline", retryAfter: "2", refused: []byte{1, 2}, timeout: 2 * time.Second, wantSleep: 500 * time.Millisecond, wantLeft: 1500 * time.Millisecond},
 	}
 	for _, tt := range tests {
@@ -141,7 +141,7 @@ func TestRateLimit_Hold(t *testing.T) {
 				h.serve = answer(http.StatusOK)
 				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 				defer cancel()
-				ctx = requestkit.Backlogs{HasBacklog: tt.hasBacklog}.Message(ctx)
+				ctx = requestkit.Backlogs{AllowsBacklog: tt.allowsBacklog}.Message(ctx)
 				began := time.Now()
 
 				err := h.post(ctx, 9)
@@ -345,7 +345,7 @@ func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
 				h, began := newLimitedHost(tt.retryAfter, httpbreaker.Config{}), time.Now()
 				require.Error(t, h.post(t.Context(), 0))
 				h.serve = answer(http.StatusOK)
-				sender := requestkit.Backlogs{HasBacklog: true}.Message(t.Context())
+				sender := requestkit.Backlogs{AllowsBacklog: true}.Message(t.Context())
 				sender.Log.NoteWritten(true)
 				ctx, cancel := context.WithTimeout(sender, tt.timeout)
 				defer cancel()

@@ -21,13 +21,13 @@ func TestMaxConcurrent_Waits(t *testing.T) {
 
 	const timeout = 8 * time.Second
 	tests := []struct {
-		name                          string
-		isSource, hasBacklog, hasSent bool
-		want                          time.Duration
+		name                             string
+		isSource, allowsBacklog, hasSent bool
+		want                             time.Duration
 	}{
-		{name: "FirstWithABacklog", isSource: true, hasBacklog: true},
+		{name: "FirstWithABacklog", isSource: true, allowsBacklog: true},
 		{name: "FirstWithoutABacklog", isSource: true, want: timeout / 4},
-		{name: "Later", isSource: true, hasBacklog: true, hasSent: true, want: timeout},
+		{name: "Later", isSource: true, allowsBacklog: true, hasSent: true, want: timeout},
 		{name: "OtherCaller", want: timeout},
 	}
 	for _, tt := range tests {
@@ -42,7 +42,7 @@ func TestMaxConcurrent_Waits(t *testing.T) {
 				defer func() { _ = open.Body.Close() }()
 				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
-				sender := requestkit.Backlogs{HasBacklog: tt.hasBacklog}.Message(ctx)
+				sender := requestkit.Backlogs{AllowsBacklog: tt.allowsBacklog}.Message(ctx)
 				if tt.hasSent {
 					sender.Log.NoteWritten(true)
 				}

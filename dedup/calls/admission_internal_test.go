@@ -35,43 +35,43 @@ func TestAdmission_SendsSleepsOrFails(t *testing.T) {
 		scene scene
 		want  fate
 	}{
-		{"Free", scene{from: keylessCall, hasBacklog: true}, fate{result: "sent"}},
+		{"Free", scene{from: keylessCall, allowsBacklog: true}, fate{result: "sent"}},
 
-		{"Seat/Backlog", scene{hasBacklog: true, seatIn: soon}, fate{result: "no seat"}},
+		{"Seat/Backlog", scene{allowsBacklog: true, seatIn: soon}, fate{result: "no seat"}},
 		{"Seat/NoBacklog", scene{seatIn: soon}, fate{result: "sent", after: soon}},
 		{"Seat/NoBacklogTooLate", scene{seatIn: late}, fate{result: "no seat", after: quarter}},
-		{"Seat/AfterAMail", scene{hasBacklog: true, afterMail: true, seatIn: late}, fate{result: "sent", after: late}},
+		{"Seat/AfterAMail", scene{allowsBacklog: true, afterMail: true, seatIn: late}, fate{result: "sent", after: late}},
 		{"Seat/Process", scene{from: process, seatIn: late}, fate{result: "sent", after: late}},
-		{"Seat/Call", scene{from: keyedCall, hasBacklog: true, seatIn: soon}, fate{result: "no seat", stopped: true}},
-		{"Seat/CallAfterAMail", scene{from: keyedCall, hasBacklog: true, afterMail: true, seatIn: late}, fate{result: "no seat", after: quarter, stopped: true}},
-		{"Seat/CallAfterItsWrite", scene{from: keyedCall, hasBacklog: true, afterWrite: true, seatIn: never}, fate{result: "sent", after: half}},
-		{"Seat/KeylessCall", scene{from: keylessCall, hasBacklog: true, seatIn: soon}, fate{result: "sent", after: soon, suspended: true}},
+		{"Seat/Call", scene{from: keyedCall, allowsBacklog: true, seatIn: soon}, fate{result: "no seat", stopped: true}},
+		{"Seat/CallAfterAMail", scene{from: keyedCall, allowsBacklog: true, afterMail: true, seatIn: late}, fate{result: "no seat", after: quarter, stopped: true}},
+		{"Seat/CallAfterItsWrite", scene{from: keyedCall, allowsBacklog: true, afterWrite: true, seatIn: never}, fate{result: "sent", after: half}},
+		{"Seat/KeylessCall", scene{from: keylessCall, allowsBacklog: true, seatIn: soon}, fate{result: "sent", after: soon, suspended: true}},
 		{"Seat/KeylessCallTooLate", scene{from: keylessCall, seatIn: late}, fate{result: "no seat", after: quarter, suspended: true, stopped: true}},
 
-		{"Turn/Backlog", scene{hasBacklog: true, turnIn: soon}, fate{result: "no turn"}},
-		{"Turn/AboutToBeLost", scene{hasBacklog: true, turnIn: 20 * time.Millisecond}, fate{result: "sent", after: 20 * time.Millisecond}},
-		{"Turn/FromTheBacklog", scene{hasBacklog: true, fromBacklog: true, turnIn: soon}, fate{result: "sent", after: soon}},
+		{"Turn/Backlog", scene{allowsBacklog: true, turnIn: soon}, fate{result: "no turn"}},
+		{"Turn/AboutToBeLost", scene{allowsBacklog: true, turnIn: 20 * time.Millisecond}, fate{result: "sent", after: 20 * time.Millisecond}},
+		{"Turn/FromTheBacklog", scene{allowsBacklog: true, fromBacklog: true, turnIn: soon}, fate{result: "sent", after: soon}},
 		{"Turn/NoBacklog", scene{turnIn: soon}, fate{result: "sent", after: soon}},
 		{"Turn/NoBacklogTooLate", scene{turnIn: late}, fate{result: "no turn", after: quarter}},
 		{"Turn/Process", scene{from: process, turnIn: late}, fate{result: "sent", after: late}},
-		{"Turn/AfterAMail", scene{hasBacklog: true, afterMail: true, turnIn: 3 * time.Second}, fate{result: "sent", after: 3 * time.Second}},
-		{"Turn/AfterAMailTooLate", scene{hasBacklog: true, afterMail: true, turnIn: late}, fate{result: "no turn"}},
-		{"Turn/KeylessCall", scene{from: keylessCall, hasBacklog: true, turnIn: soon}, fate{result: "no turn", stopped: true}},
+		{"Turn/AfterAMail", scene{allowsBacklog: true, afterMail: true, turnIn: 3 * time.Second}, fate{result: "sent", after: 3 * time.Second}},
+		{"Turn/AfterAMailTooLate", scene{allowsBacklog: true, afterMail: true, turnIn: late}, fate{result: "no turn"}},
+		{"Turn/KeylessCall", scene{from: keylessCall, allowsBacklog: true, turnIn: soon}, fate{result: "no turn", stopped: true}},
 		{"Turn/KeylessCallWithoutBacklog", scene{from: keylessCall, turnIn: soon}, fate{result: "sent", after: soon, suspended: true}},
-		{"Turn/KeylessCallAfterAMail", scene{from: keylessCall, hasBacklog: true, afterMail: true, turnIn: soon}, fate{result: "sent", after: soon}},
-		{"Turn/CallAfterItsWrite", scene{from: keyedCall, hasBacklog: true, afterWrite: true, turnIn: soon}, fate{result: "sent", after: soon}},
+		{"Turn/KeylessCallAfterAMail", scene{from: keylessCall, allowsBacklog: true, afterMail: true, turnIn: soon}, fate{result: "sent", after: soon}},
+		{"Turn/CallAfterItsWrite", scene{from: keyedCall, allowsBacklog: true, afterWrite: true, turnIn: soon}, fate{result: "sent", after: soon}},
 
-		{"Hold/Backlog", scene{hasBacklog: true, hold: soon}, fate{result: "held"}},
+		{"Hold/Backlog", scene{allowsBacklog: true, hold: soon}, fate{result: "held"}},
 		{"Hold/NoBacklog", scene{hold: soon}, fate{result: "sent", after: soon}},
 		{"Hold/NoBacklogTooLong", scene{hold: never}, fate{result: "held", after: quarter}},
-		{"Hold/AfterAMail", scene{hasBacklog: true, afterMail: true, hold: soon}, fate{result: "sent", after: soon}},
-		{"Hold/AfterAMailTooLong", scene{hasBacklog: true, afterMail: true, hold: never}, fate{result: "held"}},
-		{"Hold/Call", scene{from: keyedCall, hasBacklog: true, hold: soon}, fate{result: "held", stopped: true}},
-		{"Hold/CallAfterAMail", scene{from: keyedCall, hasBacklog: true, afterMail: true, hold: soon}, fate{result: "sent", after: soon}},
-		{"Hold/CallAfterAMailTooLong", scene{from: keyedCall, hasBacklog: true, afterMail: true, hold: never}, fate{result: "held", stopped: true}},
-		{"Hold/CallAfterItsWriteTooLong", scene{from: keyedCall, hasBacklog: true, afterWrite: true, hold: never}, fate{result: "held", after: quarter}},
-		{"Hold/KeylessCall", scene{from: keylessCall, hasBacklog: true, hold: soon}, fate{result: "sent", after: soon, suspended: true}},
-		{"Hold/KeylessCallTooLong", scene{from: keylessCall, hasBacklog: true, hold: never}, fate{result: "held", after: quarter, suspended: true}},
+		{"Hold/AfterAMail", scene{allowsBacklog: true, afterMail: true, hold: soon}, fate{result: "sent", after: soon}},
+		{"Hold/AfterAMailTooLong", scene{allowsBacklog: true, afterMail: true, hold: never}, fate{result: "held"}},
+		{"Hold/Call", scene{from: keyedCall, allowsBacklog: true, hold: soon}, fate{result: "held", stopped: true}},
+		{"Hold/CallAfterAMail", scene{from: keyedCall, allowsBacklog: true, afterMail: true, hold: soon}, fate{result: "sent", after: soon}},
+		{"Hold/CallAfterAMailTooLong", scene{from: keyedCall, allowsBacklog: true, afterMail: true, hold: never}, fate{result: "held", stopped: true}},
+		{"Hold/CallAfterItsWriteTooLong", scene{from: keyedCall, allowsBacklog: true, afterWrite: true, hold: never}, fate{result: "held", after: quarter}},
+		{"Hold/KeylessCall", scene{from: keylessCall, allowsBacklog: true, hold: soon}, fate{result: "sent", after: soon, suspended: true}},
+		{"Hold/KeylessCallTooLong", scene{from: keylessCall, allowsBacklog: true, hold: never}, fate{result: "held", after: quarter, suspended: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -96,8 +96,8 @@ const (
 type scene struct {
 	from sender
 
-	// hasBacklog lets the message join a backlog, and fromBacklog says that it was taken from there.
-	hasBacklog, fromBacklog bool
+	// allowsBacklog lets the message join a backlog, and fromBacklog says that it was taken from there.
+	allowsBacklog, fromBacklog bool
 
 	// afterMail lets the message send a POST first, and afterWrite lets its call do so. Both go to another host.
 	afterMail, afterWrite bool
@@ -157,7 +157,7 @@ func (s scene) play(t *testing.T) (f fate) {
 	defer cancel()
 	message := &request.Message{
 		Context:    handler.WithCause(ctx, &handler.Cause{MessageID: [16]byte{1}, Attempt: 1}),
-		Backlogs:   sceneBacklogs{requestkit.Backlogs{HasBacklog: s.hasBacklog}, s.fromBacklog},
+		Backlogs:   sceneBacklogs{requestkit.Backlogs{AllowsBacklog: s.allowsBacklog}, s.fromBacklog},
 		FromCaller: s.from == process,
 	}
 	if s.afterMail {

@@ -135,7 +135,7 @@ func beginHold(t *testing.T, send calls.Func) {
 // doInBacklog makes the call for a message that can join a backlog.
 func (b *testBundle) doInBacklog(t *testing.T, call calls.Func, o calls.Options) error {
 	t.Helper()
-	ctx := requestkit.Backlogs{HasBacklog: true}.Message(b.context(t.Context()))
+	ctx := requestkit.Backlogs{AllowsBacklog: true}.Message(b.context(t.Context()))
 	_, err := b.ledger.Do(ctx, b.msg, step, call, o)
 	return err
 }

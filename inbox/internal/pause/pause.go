@@ -77,9 +77,9 @@ type Watcher struct {
 	// inForce is set after [Config.Hold] has begun to hold the messages.
 	inForce atomic.Bool
 
-	// hasBacklog is set during a pause, and for [consumerpause.CatchUpFor] after it. In that time, messages that
+	// isCatchingUp is set during a pause, and for [consumerpause.CatchUpFor] after it. In that time, messages that
 	// arrived during the pause may still wait.
-	hasBacklog atomic.Bool
+	isCatchingUp atomic.Bool
 
 	// readAt is the end of the last read, even of a failed one. The start checks make the first.
 	readAt atomic.Pointer[time.Time]
@@ -109,8 +109,8 @@ func (w *Watcher) wasReadWithin(d time.Duration) bool {
 // InForce reports whether the last read has found a pause.
 func (w *Watcher) InForce() bool { return w.inForce.Load() }
 
-// HasBacklog reports whether messages of a pause may still wait, as of the last read.
-func (w *Watcher) HasBacklog() bool { return w.hasBacklog.Load() }
+// IsCatchingUp reports whether messages of a pause may still wait, as of the last read.
+func (w *Watcher) IsCatchingUp() bool { return w.isCatchingUp.Load() }
 
 // IsShown reports whether Inbox.Stats shows the pause: it is in force, and the last read is recent.
 func (w *Watcher) IsShown() bool { return w.inForce.Load() && w.wasReadWithin(showFor) }
@@ -209,7 +209,7 @@ func (w *Watcher) Read(ctx context.Context, db dedup.DB) error {
 		w.writeBack(ctx, db)
 	}
 	w.known = state
-	w.hasBacklog.Store(state.LeavesBacklog())
+	w.isCatchingUp.Store(state.LeavesBacklog())
 	switch {
 	case state.Paused() && w.lift == nil:
 		w.lift = w.cfg.Hold()

@@ -14,7 +14,7 @@ import (
 // delay the messages for others. This file decides when a message joins a backlog.
 
 func (d *decider) mayJoin(b *breaker.Breaker) bool {
-	return d.s.MayJoinBacklog && d.s.Breakers[b].HasBacklog && d.handling()
+	return d.s.MayJoinBacklog && d.s.Breakers[b].AllowsBacklog && d.handling()
 }
 
 // join stores the message in the backlog of b. The whole backlog waits for retryIn, and this message for delay.

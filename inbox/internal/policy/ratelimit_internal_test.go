@@ -90,7 +90,7 @@ func TestDecide_HeldBeforeABegunCall(t *testing.T) {
 	t.Parallel()
 
 	b := breaker.New("bank", breaker.Config{})
-	s := Situation{MayJoinBacklog: true, Breakers: map[*breaker.Breaker]Breaker{b: {HasBacklog: true}}}
+	s := Situation{MayJoinBacklog: true, Breakers: map[*breaker.Breaker]Breaker{b: {AllowsBacklog: true}}}
 	_, h := decideFully(t, History{}, ofHandler(request.Expiring(errors.New("no answer"), time.Hour)), s)
 
 	_, h = decideFully(t, h, ofHandler(heldFor(b, time.Second)), s)

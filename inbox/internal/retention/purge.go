@@ -72,7 +72,7 @@ func (k *Keeper) PurgeOnce(ctx context.Context, progress func(int64, float64)) (
 // purgeRecords deletes expired records, the calls of messages that have no record, and old crash marks.
 func (k *Keeper) purgeRecords(ctx context.Context, progress func(int64, float64)) (int64, error) {
 	// After an operator's pause, old messages may still wait in the broker. A purge would make them too old.
-	if k.cfg.HasBacklog() {
+	if k.cfg.IsCatchingUp() {
 		return 0, nil
 	}
 	if waits, err := k.hasOpenGap(ctx); waits || err != nil {

@@ -69,9 +69,9 @@ type Config struct {
 	// Settings returns the consumer's settings, which "semel doctor" checks. They are recorded with the retention.
 	Settings func() dedupstore.Settings
 
-	// HasBacklog reports whether messages that piled up during an operator's pause may still wait in the
+	// IsCatchingUp reports whether messages that piled up during an operator's pause may still wait in the
 	// broker. No record is purged during that time.
-	HasBacklog func() bool
+	IsCatchingUp func() bool
 }
 
 // Keeper holds the retention of one consumer, and purges by it. It is safe for concurrent use.

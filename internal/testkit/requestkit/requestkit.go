@@ -10,8 +10,8 @@ import (
 
 // Backlogs is a [request.Backlogs] with fixed answers for all breakers.
 type Backlogs struct {
-	HasBacklog bool
-	HeldSince  time.Time
+	AllowsBacklog bool
+	HeldSince     time.Time
 }
 
 // Message returns a context that extends ctx, of a message with these backlogs.
@@ -20,7 +20,7 @@ func (l Backlogs) Message(ctx context.Context) *request.Message {
 }
 
 // CanWait implements [request.Backlogs].
-func (l Backlogs) CanWait(request.Breaker) bool { return l.HasBacklog }
+func (l Backlogs) CanWait(request.Breaker) bool { return l.AllowsBacklog }
 
 // IsTrialReserved implements [request.Backlogs].
 func (Backlogs) IsTrialReserved(request.Breaker) bool { return false }
