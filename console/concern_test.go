@@ -58,7 +58,7 @@ func TestOverview_Scenes(t *testing.T) {
 }
 
 // The headline spoke of one cause, the first row of the keys behind it, and other concerns stood between the two.
-func TestOverview_OneStory(t *testing.T) {
+func TestOverview_OneIncident(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 

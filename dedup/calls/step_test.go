@@ -59,7 +59,7 @@ func TestStep_PgBouncer(t *testing.T) {
 	}
 }
 
-// requireStepOnce plays the story of [TestStep_TakesEffectOnce].
+// requireStepOnce plays the scenario of [TestStep_TakesEffectOnce].
 func (b *testBundle) requireStepOnce(t *testing.T) {
 	t.Helper()
 	b.provider.works, b.provider.fails = true, []error{errReset}

@@ -1,7 +1,7 @@
 package callstore
 
-// This file decides what an operator may do with a call, and which warning that needs. The console, the
-// command and their previews all ask [Judge], which applies three rules:
+// This file decides which [Decision] an operator may make on a call, and which warning that needs. The
+// console, the command and their previews all ask [Judge], which applies three rules:
 //
 //   - What an operator has said, an operator can change, until Semel has acted on it: by sending the request
 //     again, by making a later call of the message, or by committing the handler. The message must not be

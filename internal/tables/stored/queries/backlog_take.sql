@@ -36,9 +36,9 @@ WITH tried AS MATERIALIZED (
     LIMIT (SELECT CASE WHEN $9 THEN $6 ELSE 0 END)
     FOR UPDATE SKIP LOCKED
 ), ranked AS (
-    SELECT c.relation, c.location, row_number() OVER turn AS number, sum(c.size) OVER turn AS upto
+    SELECT c.relation, c.location, row_number() OVER by_preference AS number, sum(c.size) OVER by_preference AS upto
     FROM (TABLE tried UNION ALL TABLE oldest UNION ALL TABLE newest) AS c
-    WINDOW turn AS (ORDER BY (c.waits_until IS NULL) <> $8::boolean, c.waits_until, c.seq)
+    WINDOW by_preference AS (ORDER BY (c.waits_until IS NULL) <> $8::boolean, c.waits_until, c.seq)
 )
 UPDATE semel.inbox_messages AS i
 SET ready_at = clock_timestamp() + CASE WHEN i.attempts <= 0 THEN $4::interval ELSE $5::interval END,
