@@ -79,7 +79,7 @@ const headerDebeziumID = "id"
 // The first value is the id. A later message with that id is a duplicate only if the other values match
 // too. Otherwise it becomes an ambiguous_id dead letter. To choose the last value, set the inbox's
 // Config.ID to IDFromHeaders("ce_source", "ce_id") of examples/manual/frameworks.go, and replay
-// those dead letters. Read "An id of your own" in docs/guides/consuming.md before that change.
+// those dead letters. Read "Deriving your own id" in docs/guides/consuming.md before that change.
 //
 // # Spring Kafka
 //
