@@ -105,7 +105,7 @@
 //   - semel.breaker.rate_limited_calls{breaker}: Calls that the breaker allowed and that hit a rate limit.
 //   - semel.breaker.openings{breaker}: Times that the breaker opened.
 //   - semel.backlog.up{table}: 1 if the table was read, 0 if the read failed.
-//   - semel.backlog.truncated{table}: 1 if the table's figures are lower bounds.
+//   - semel.backlog.truncated{table}: 1 if Semel stopped counting this table's rows at its limit.
 //   - semel.backlog.dead_letters{consumer}: Open dead letters.
 //   - semel.backlog.stored_messages{consumer,state}: Messages in the inbox.
 //   - semel.timers.scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.

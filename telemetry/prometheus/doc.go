@@ -51,7 +51,7 @@
 //   - semel_breaker_rate_limited_calls_total{breaker}: Calls that the breaker allowed and that hit a rate limit.
 //   - semel_breaker_openings_total{breaker}: Times that the breaker opened.
 //   - semel_backlog_up{table}: 1 if the table was read, 0 if the read failed.
-//   - semel_backlog_truncated{table}: 1 if the table's figures are lower bounds.
+//   - semel_backlog_truncated{table}: 1 if Semel stopped counting this table's rows at its limit.
 //   - semel_backlog_dead_letters{consumer}: Open dead letters.
 //   - semel_backlog_stored_messages{consumer,state}: Messages in the inbox.
 //   - semel_timers_scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.

@@ -269,8 +269,8 @@
 // the partition and the offset. Positions in a recreated topic are therefore different from those
 // in the old topic.
 //
-// Kafka before version 3.1, Azure Event Hubs and older versions of Redpanda do not send a topic id.
-// The position is then empty, so either each record needs an id in a header, or you must set
+// Kafka before version 3.1, Azure Event Hubs and older versions of Redpanda do not send a topic id in fetch
+// responses. The position is then empty, so either each record needs an id in a header, or you must set
 // inbox.Config.ID.
 //
 // # Azure Event Hubs

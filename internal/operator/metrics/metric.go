@@ -119,7 +119,7 @@ func Catalogue() []Definition {
 		BreakerOpened:   {"semel.breaker.openings", Counter, breaker, "Times that the breaker opened."},
 
 		BacklogUp:        {"semel.backlog.up", Maximum, table, "1 if the table was read, 0 if the read failed."},
-		BacklogTruncated: {"semel.backlog.truncated", Maximum, table, "1 if the table's figures are lower bounds."},
+		BacklogTruncated: {"semel.backlog.truncated", Maximum, table, "1 if Semel stopped counting this table's rows at its limit."},
 		OpenLetters:      {"semel.backlog.dead_letters", Gauge, consumer, "Open dead letters."},
 		StoredMessages:   {"semel.backlog.stored_messages", Gauge, []string{"consumer", "state"}, "Messages in the inbox."},
 		StoredAge:        {"semel.backlog.stored_age", Age, consumer, "Age of the oldest stored message. Covers all parked messages, and the first 10,000 ready and delayed messages."},
