@@ -2,6 +2,7 @@
 
 import posixpath
 import re
+import sys
 from fnmatch import fnmatch
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -24,7 +25,7 @@ def navigation() -> list:
     """Returns the navigation, which has the sections and the pages of the index, in the same order.
 
     A table row that begins with a subject and lists pages after it becomes a subsection,
-    if the table's first column is called "Subject". The function raises an error if the index lacks a page.
+    if the table's first column is called "Subject". The function reports each page that the index lacks.
     """
     sections = [{"Overview": "README.md"}, {"Contents": INDEX}]
     listed = {"README.md", INDEX}
@@ -56,8 +57,15 @@ def navigation() -> list:
 
     missing = set(find("*.md") + find("docs/**/*.md")) - listed - set(decisions)
     if missing:
-        raise SystemExit(f"site: the navigation lacks {', '.join(sorted(missing))}: add a link to {INDEX}")
+        report(f"the navigation lacks {', '.join(sorted(missing))}: add a link to {INDEX}")
     return sections
+
+
+def report(problem: str):
+    """Fails a build. The server only prints the problem, so that a typo does not end the preview."""
+    if "--strict" in sys.argv:
+        raise ValueError(problem)
+    print(f"Warning: {problem}", file=sys.stderr, flush=True)
 
 
 def find(pattern: str) -> list[str]:
@@ -98,11 +106,11 @@ class PageAdapter(Treeprocessor):
             SubElement(root, "script", src=posixpath.relpath("mermaid.min.js", posixpath.dirname(page.path) or "."))
 
     def check_indentation(self, page: str):
-        """Rejects lines that GitHub shows inside a list item, but that would end the item on the site."""
+        """Reports lines that GitHub shows inside a list item, but that would end the item on the site."""
         text = "\n".join(self.md.lines)  # Each fenced block is a single placeholder here.
         if found := SHORT_INDENT.search(text):
             before = text[: found.start()][-60:]
-            raise ValueError(f"{page}: indent the content of the list item by four spaces, after {before!r}")
+            report(f"{page}: indent the content of the list item by four spaces, after {before!r}")
 
     def address(self, page: str, target: str) -> str:
         """Returns the target of a link, or its address on GitHub if the site does not have that file or folder."""
@@ -113,7 +121,7 @@ class PageAdapter(Treeprocessor):
         if on_site(path):
             return target
         if not (ROOT / path).exists():
-            raise FileNotFoundError(f"{page} links to {path}, which does not exist")
+            report(f"{page} links to {path}, which does not exist")
         kind = "tree" if (ROOT / path).is_dir() else "blob"
         return f"{self.repository}/{kind}/main/{path}" + (f"#{url.fragment}" if url.fragment else "")
 
