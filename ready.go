@@ -31,13 +31,15 @@ var (
 	errShuttingDown = errors.New("the service is shutting down")
 )
 
-// Ready returns nil if [Service.Run] has started the parts, such as consumers and relays, is not shutting
-// down, and each part is ready. Only the database counts: a webhook is stored and an event is written
-// without brokers and gates. Ready returns an error if ctx ends before the database responds.
+// Ready returns nil if [Service.Run] has started the parts, such as consumers and relays, is not
+// shutting down, and each part is ready. Readiness depends only on the database, because webhooks
+// can be stored and events can be written while a broker or another dependency is unavailable.
+// Ready returns an error if ctx ends before the database responds.
 //
-// A Kafka or RabbitMQ source may refuse its start, which ends Run. So may a relay whose publisher declares
-// exchanges on RabbitMQ. Ready first waits for those checks, for at most 5 s. It does not wait for a source in
-// a wrapper. A later refusal stops only that source or relay, and semel check reports it.
+// A Kafka or RabbitMQ source can fail its startup checks, which ends Run. So can a relay whose
+// publisher declares exchanges on RabbitMQ. Ready first waits up to 5 s for those checks, except
+// for a source that you have wrapped. If a check fails after that time, only that source or relay
+// stops, and "semel check" reports the problem.
 //
 // With several schemas, it is enough that the parts of one schema are ready. Otherwise one locked schema
 // would make all processes unready, and take every tenant offline. Ready checks the schema that passed
@@ -49,8 +51,8 @@ var (
 // Concurrent calls share that work, and use one connection of the pool for each checked schema.
 //
 // A busy pool is not an outage. If that work takes over 0.2 s, Ready asks the database on a
-// temporary connection. If the server responds as a primary or has no connection to spare, and the last
-// check passed, Ready returns nil. A check that still waits after StatementTimeout fails.
+// temporary connection. If the server responds as a primary or has no free connections, and the
+// last check passed, Ready returns nil. A check that is still waiting after StatementTimeout fails.
 func (s *Service) Ready(ctx context.Context) error {
 	r := s.run.Load()
 	switch {

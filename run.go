@@ -19,24 +19,26 @@ import (
 // Run runs the parts and the caller's tasks until ctx ends or one of them fails. It
 // blocks. A second call returns an error.
 //
-// The servers start first. Run then waits for the database, migrates, and starts consumers,
-// relays and tasks. It waits out an outage, however long. Refused credentials, a missing
-// database, a port in use and a failed start check, such as for missing tables, are errors.
+// The servers start first. Run then waits for the database, applies the migrations if
+// [Config.Migrate] is set, and starts the consumers, relays and tasks. If the database is
+// unavailable, Run waits without a time limit. It returns an error if the credentials are rejected,
+// the database does not exist, a port is in use, or a startup check fails, for example because
+// tables are missing.
 //
 // While it waits, Run logs the error once a minute. Some mistakes look like an outage: a wrong
 // host, a TLS failure, a read-only server, a server with broken files, and behind PgBouncer a wrong
 // password or database. Your code before Run must not need the database, or the process still fails
-// during an outage. For that, open GORM with DisableAutomaticPing, and apply your own migrations in
-// the deployment.
+// during an outage. To avoid that, open GORM with DisableAutomaticPing, and apply your own
+// migrations as a step of the deployment.
 //
-// If only some schemas are unavailable, the other schemas and the tasks start without them.
-// Each unavailable schema delays this start by up to three times its StatementTimeout. Run still
-// waits for all migrations, and until it can read the buckets of each Kafka source. If such a
-// schema then fails a start check, Run logs the error and repeats the checks until they pass.
+// If only some schemas are unavailable, the other schemas and the tasks start without them. Each
+// unavailable schema delays startup by up to three times its StatementTimeout. Run still waits for
+// all migrations, and until it can read the buckets of each Kafka source. If such a schema then
+// fails a startup check, Run logs the error and repeats the checks until they pass.
 //
-// A task must return soon after its context ends. If it returns nil earlier, the service
-// goes on. Its error or panic shuts the service down. At shutdown, it may return the error of
-// its context. The Run of an outbox.Notifier is such a task.
+// A task must return soon after its context is cancelled, and may then return the context's error.
+// If it returns nil earlier, the service keeps running. If it returns an error earlier, or panics,
+// the service shuts down. The Run method of an outbox.Notifier is an example of a task.
 //
 // The shutdown has these stages. Each ends as soon as its work is done. The times are the
 // limits with the default [Config.ShutdownTimeout] of 25 s, and scale with it.
@@ -49,14 +51,16 @@ import (
 //  4. Relays publish the pending events, for 5 s. At second 20 their attempts are cancelled.
 //  5. Relays release their leases, and the publishers are closed.
 //
-// Messages and events that miss a limit stay in the database or the broker for the next process.
-// That is not an error. The shutdown does not wait for a retry, an operator or a paused
-// consumer. While a gate, a broker or the database is unavailable, the stages last until their
-// limits, and a second signal does not shorten them. Sources stop before relays do. So if a
-// consumer reads the events of its own service, the last ones wait in the broker.
+// Messages and events that are not finished in time remain in the database or the broker for the
+// next process. That is not an error. The shutdown does not wait for a retry, an operator or a
+// paused consumer. While the database, a broker or a dependency in [inbox.Config.Gates] is
+// unavailable, the stages last until their time limits, and a second signal does not shorten them.
+// Sources stop before relays do, so if a consumer reads the events of its own service, the last
+// events wait in the broker.
 //
-// Run returns the errors of all parts and tasks, or nil after a clean shutdown. If one of
-// them has not stopped at second 25, Run returns an error and leaves its goroutine behind.
+// Run returns the errors of all parts and tasks, or nil after a clean shutdown. If one of them has
+// not stopped after 25 s (the ShutdownTimeout), Run returns an error and leaves its goroutine
+// running.
 func (s *Service) Run(ctx context.Context, tasks ...func(context.Context) error) error {
 	if i := slices.IndexFunc(tasks, func(task func(context.Context) error) bool { return task == nil }); i >= 0 {
 		return fmt.Errorf("run service: task %d is nil", i+1)

@@ -22,14 +22,16 @@ func (p Period) Validate() error {
 	return nil
 }
 
-// Daily returns a [Consumer.Schedule] with one time on each day of zone. If the clocks skip that
-// time, the schedule uses the end of the gap. If they show it twice, it uses one of the two moments.
+// Daily returns a [Consumer.Schedule] that runs once a day, at the given time in zone. If a clock
+// change skips that time, the schedule uses the end of the gap. If the time occurs twice, the
+// schedule uses only one of the two occurrences.
 //
-// [New] refuses the result unless hour is from 0 to 23, minute is from 0 to 59, and zone is not nil.
-// The result is safe for concurrent use.
+// [New] rejects the schedule unless hour is from 0 to 23, minute is from 0 to 59, and zone is not
+// nil. The schedule is safe for concurrent use.
 //
 // Get zone from [time.LoadLocation]. A small container image may have no zone files, so import
-// time/tzdata in your program. Each start logs "schedule started" with the time of the next run.
+// time/tzdata in your program. At startup, each process logs "schedule started" with the time of
+// the next run.
 //
 // # Cron libraries
 //
@@ -52,11 +54,11 @@ func (p Period) Validate() error {
 // To spread the runs of many tenants, derive a fixed minute from each tenant's name. Avoid these
 // forms:
 //
-//   - An offset that each process draws at its start. The replicas then have different schedules,
-//     and drop each other's runs.
-//   - Jitter that spans more than a third of the period. Semel may then take two periods for one,
-//     or one for two.
-//   - cron.Next(time.Now()). It returns the same time for every argument, so [New] refuses it.
+//   - An offset that each process chooses at random at startup. The processes then have different
+//     schedules, and drop each other's runs.
+//   - Jitter that spans more than a third of the period. Semel may then mistake two periods for
+//     one, or one for two.
+//   - cron.Next(time.Now()). It returns the same time for every argument, so [New] rejects it.
 func Daily(hour, minute int, zone *time.Location) func(after time.Time) time.Time {
 	if hour < 0 || hour > 23 || minute < 0 || minute > 59 || zone == nil {
 		return func(after time.Time) time.Time { return after } // New refuses a schedule that does not advance

@@ -25,8 +25,8 @@ type Call struct {
 	confirms bool
 }
 
-// Start replaces [Breaker.Do] if the call outlives a function, such as a response that is read
-// later. It admits a call or returns an [OpenError].
+// Start admits a call, or returns an [OpenError]. Use it instead of [Breaker.Do] if the call
+// outlives a function, for example because the response is read later.
 func (b *Breaker) Start() (*Call, error) {
 	now := time.Now()
 	b.mu.Lock()

@@ -22,8 +22,8 @@ type Config struct {
 	// period doubles after each failed probe, and has random jitter. Defaults to 2 s.
 	OpenFor time.Duration
 
-	// OpenMax is the longest time for which the breaker stays open between two probes. Defaults to
-	// 30 s. A value below OpenFor is raised to OpenFor.
+	// OpenMax is the limit up to which the period in OpenFor doubles. Defaults to 30 s. A value
+	// below OpenFor is raised to OpenFor.
 	OpenMax time.Duration
 
 	// RefusedFor is how long the breaker stays open after the credentials were rejected. This

@@ -6,12 +6,11 @@ import (
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// Do is for calls that do not use HTTP; for HTTP, use package httpbreaker. Do calls fn if the
-// breaker admits the call, and records the result. Its error is
+// Do calls fn if the breaker admits the call, and records the result. Use it for calls that do not
+// use HTTP. For HTTP, use package httpbreaker. The error that Do returns is
 //
-//   - an [OpenError] if fn was not called, which costs the message no attempt;
-//   - a [FailureError] that wraps the error of fn, if that counted as a
-//     failure;
+//   - an [OpenError] if fn was not called, which does not count as an attempt;
+//   - a [FailureError] that wraps the error of fn, if that counted as a failure;
 //   - the error of fn otherwise.
 //
 // If messages wait in the inbox for this breaker, they make its half-open probes, and Do rejects the

@@ -30,8 +30,8 @@ type hungError struct{}
 func (hungError) Error() string { return "the half-open probe timed out" }
 func (hungError) Timeout() bool { return true }
 
-// OpenError is the error of a rejected call. Nothing was sent, so no attempt is
-// spent. It matches [ErrOpen].
+// OpenError is the error of a rejected call. Nothing was sent, so it does not count as an attempt.
+// It matches [ErrOpen].
 type OpenError struct {
 	Breaker *Breaker
 	RetryIn time.Duration // approximate time until a retry is useful
@@ -83,9 +83,9 @@ func Of(err error) *Breaker {
 	return nil
 }
 
-// Refused is for a function that you pass to [Breaker.Do]; package httpbreaker marks a 401 or a 403
-// itself. It marks err as a credential refusal. Refusals are counted separately from failures; see
-// [Config.Refusals]. Refused(nil) is nil.
+// Refused marks err as a rejection of the credentials. Use it in a function that you pass to
+// [Breaker.Do]. Package httpbreaker marks a 401 or a 403 itself. Rejected credentials are counted
+// separately from failures (see [Config.Refusals]). Refused(nil) is nil.
 func Refused(err error) error {
 	if err == nil {
 		return nil

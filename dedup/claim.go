@@ -12,42 +12,42 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// ErrNoRecord is returned when a claim inserted no row and no record of the
-// message is visible. The message is not a duplicate: do not acknowledge it.
+// ErrNoRecord is returned when a claim did not insert a row, but no deduplication entry for the
+// message is visible either. The message is not a duplicate, so do not acknowledge it.
 var ErrNoRecord = errors.New("the claim wrote no row and no record of the message is visible: check processed_messages for a trigger, rule or policy that drops or hides rows")
 
-// Claim is for code that keeps its own transaction, and needs no retries, dead letters or purge. A
-// consumer of package inbox has those, and claims each message itself. Claim records in tx that
-// consumer handles message id, in the default schema. If it returns true, do the work in tx. If it
-// returns false, the message is a duplicate. In both cases, commit tx before you acknowledge the
-// message. [Store.Claim] has the errors and the limits.
+// Claim records in tx that consumer is handling the message id, in the default schema. If it
+// returns true, do the work in tx. If it returns false, the message is a duplicate. In both cases,
+// commit tx before you acknowledge the message. [Store.Claim] describes the errors and the limits.
+//
+// Use Claim if you manage your own transaction, and do not need retries, dead letters or automatic
+// purging. A consumer from package inbox provides those, and claims each message itself.
 func Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claimed bool, err error) {
 	return Store{}.Claim(ctx, tx, consumer, id)
 }
 
-// ClaimSQL replaces [Claim] if your transaction is one of database/sql, see [Store.ClaimSQL].
+// ClaimSQL is like [Claim], but takes a database/sql transaction. See [Store.ClaimSQL].
 func ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed bool, err error) {
 	return Store{}.ClaimSQL(ctx, tx, consumer, id)
 }
 
-// Claim records in tx that consumer handles message id. If it returns true, tx
-// owns the message: do the work in tx and commit. If it returns false, the
-// effect is already committed: do no work, but commit too.
+// Claim records in tx that consumer handles message id. If it returns true, tx owns the message: do
+// the work in tx and commit. If it returns false, the effect is already committed: skip the work,
+// but still commit tx.
 //
-// Acknowledge the message only after that commit. A synchronous standby may still
-// lack the record of a duplicate, so Claim makes the COMMIT of tx wait for it. A rollback
-// does not wait, nor does a COMMIT with synchronous_commit set to local or off.
-// If that wait is cancelled, PostgreSQL reports success with only a warning, and a
-// failover can still lose the message. Package inbox detects that; Claim cannot.
+// Acknowledge the message only after that commit. A synchronous standby may still lack the
+// deduplication entry that identified a duplicate, so Claim makes the COMMIT of tx wait for it. A
+// rollback does not wait, nor does a COMMIT with synchronous_commit set to local or off. If that
+// wait is cancelled, PostgreSQL reports success with only a warning, and a failover can still lose
+// the message. Package inbox detects that; Claim cannot.
 //
-// If another transaction holds a duplicate, Claim waits for it, up to the
-// lock_timeout of tx. Claim changes no setting of tx, compares no payload and
-// needs no registered consumer. It rejects an invalid id or consumer name with
-// [ErrBadID] or [ErrBadConsumer] before sending anything. It reports a
-// duplicate only after it has seen the record, and returns [ErrNoRecord] if
+// If another transaction is handling a duplicate, Claim waits for it, up to the lock_timeout of tx.
+// Claim changes no setting of tx, compares no payload and needs no registered consumer. It rejects
+// an invalid id or consumer name with [ErrBadID] or [ErrBadConsumer] before sending anything. It
+// reports a duplicate only after it has seen the deduplication entry, and returns [ErrNoRecord] if
 // none is visible.
 //
-// An alias ([Seen.AliasOf]) is not a record of this message: Claim replaces it.
+// An alias ([Seen.AliasOf]) does not show that this message was processed, so Claim replaces it.
 func (s Store) Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claimed bool, err error) {
 	write := func(query string, stored ID) (bool, error) {
 		tag, err := tx.Exec(ctx, query, ConsumerID(consumer), stored, msgrow.IDText(id, stored))
@@ -63,9 +63,9 @@ func (s Store) Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claim
 	return s.claim(ctx, consumer, id, driver{write, read, exec})
 }
 
-// ClaimSQL is [Store.Claim] in a transaction of database/sql, with any
-// PostgreSQL driver. Its guarantee too needs a commit, also after a duplicate,
-// and excludes a cancelled wait for a synchronous standby.
+// ClaimSQL is like [Store.Claim], but takes a database/sql transaction, with any PostgreSQL driver.
+// As with Claim, you must commit even after a duplicate, and the guarantee does not cover a
+// cancelled wait for a synchronous standby.
 func (s Store) ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed bool, err error) {
 	write := func(query string, stored ID) (bool, error) {
 		text := msgrow.IDText(id, stored)

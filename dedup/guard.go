@@ -162,8 +162,9 @@ func ownVersion(msg *handler.Message) (version int64, ok bool) {
 	return 0, len(stated) > 0 && len(bytes.Trim(stated, "0\x00")) == 0
 }
 
-// VersionGuard replaces an ordering if each message carries the whole state of its entity. It is
-// [Store.VersionGuard] in the default schema.
+// VersionGuard returns a middleware that skips outdated messages. You can use it instead of an
+// ordering guarantee if each message contains the whole state of its entity. It is
+// [Store.VersionGuard] for the default schema.
 func VersionGuard(cfg GuardConfig) handler.Middleware { return Store{}.VersionGuard(cfg) }
 
 // VersionGuard returns a middleware that keeps an older state from replacing a

@@ -23,32 +23,32 @@ type Entry struct {
 	Variant     pgtype.Text // [handler.Message.Variant]; NULL: unknown
 }
 
-// Seen is the stored record of a message, as [Store.SeenMany] returns it.
+// Seen is the deduplication entry of a message, as [Store.SeenMany] returns it.
 type Seen struct {
 	Found       bool
 	Outcome     handler.Outcome
 	Fingerprint pgtype.Int8
 	Variant     string // [handler.Message.Variant]; empty: unknown
 
-	// AliasOf is the id of another message if this record only stands for that
-	// message's [handler.Message.AliasID].
+	// AliasOf is the id of another message if this entry only stands for that message's
+	// [handler.Message.AliasID].
 	AliasOf string
 }
 
-// Differs reports whether the record has a different fingerprint. It returns
-// false if either fingerprint is unknown.
+// Differs reports whether the entry has a different fingerprint. It returns false if either
+// fingerprint is unknown.
 func (s Seen) Differs(fingerprint pgtype.Int8) bool {
 	return s.Fingerprint.Valid && fingerprint.Valid && s.Fingerprint.Int64 != fingerprint.Int64
 }
 
-// ClaimMany replaces [Store.Claim] if one round trip for each message is too slow. It claims
-// messages of one consumer in tx and returns the newly claimed ids.
+// ClaimMany claims several messages for one consumer in tx, and returns the newly claimed ids. Use
+// it instead of [Store.Claim] if one round trip per message is too slow.
 //
-// If entries repeats an id, the first is claimed. It changes no setting of tx
-// and waits for duplicates that other transactions hold. If a message is neither
-// claimed nor on record, it returns [ErrNoRecord].
+// If entries repeats an id, the first is claimed. It changes no setting of tx and waits for
+// duplicates that other transactions hold. If a message was not claimed and has no visible
+// deduplication entry, it returns [ErrNoRecord].
 //
-// An unclaimed message may be a mismatch, or its record may be an alias
+// An unclaimed message may be a mismatch, or its deduplication entry may be an alias
 // ([Seen.AliasOf]). Use [Store.SeenMany] to tell these from duplicates.
 //
 // As with [Store.Claim], commit tx before you acknowledge, also if nothing was claimed.
@@ -102,9 +102,9 @@ func (s Store) checkRecorded(ctx context.Context, tx pgx.Tx, consumerID int32, i
 	return err
 }
 
-// SeenMany returns the records of messages that tx could not claim. Like
-// [Store.ClaimMany], it is a low-level part of Semel. It only reads: without
-// [Store.ClaimMany] and a commit, a record that it returns may be lost in a failover.
+// SeenMany returns the deduplication entries of messages that tx could not claim. Like
+// [Store.ClaimMany], it is a low-level part of Semel. It only reads: without [Store.ClaimMany] and
+// a commit, an entry that it returns may be lost in a failover.
 func (s Store) SeenMany(ctx context.Context, tx pgx.Tx, consumerID int32, ids []ID) (map[ID]Seen, error) {
 	uuids := make([]pgtype.UUID, len(ids)) // pgx cannot encode []ID unless the server describes the parameter
 	for i, id := range ids {

@@ -41,22 +41,22 @@ type PurgeConfig struct {
 	Progress func(deleted int64, part float64)
 }
 
-// Purge deletes the records of messages older than retention, by the database's
-// clock. A later duplicate of a purged message is handled as new. Retention must
-// exceed the longest possible redelivery delay, and be at least [MinRetention].
+// Purge deletes the deduplication entries (processed ids) that are older than retention, by the
+// database's clock. A later duplicate of a purged message is handled as new. Retention must exceed
+// the longest possible redelivery delay, and be at least [MinRetention].
 //
-// Purge keeps a record in these cases:
+// Purge keeps an entry in these cases:
 //
 //   - The message is stored for later handling.
 //   - It has a dead letter that is neither resolved nor discarded.
-//   - It has a call with an unknown outcome. A call that was done also counts as
-//     unknown if its message was superseded or skipped.
-//   - A later mismatch reuses its id, or it is the alias of a message that is
-//     kept. A duplicate of those messages is recognised through this record.
-//   - The record was manually dated before the year 2000.
+//   - It has a call with an unknown outcome. A call that was done also counts as unknown if its
+//     message was superseded or skipped.
+//   - A later mismatch reuses its id, or it is the alias of a message that is kept. A duplicate of
+//     those messages is recognised through this entry.
+//   - The entry was manually dated before the year 2000.
 //
-// A replay or a discard starts the retention again, also for the message's aliases. For a
-// mismatch, it also renews the record of the first message with that id, through which duplicates
+// A replay or a discard restarts the retention period, including for the message's aliases. For a
+// mismatch, it also renews the entry for the first message with that id, through which duplicates
 // are recognised. The versions of a version guard stay until [Store.PurgeVersions].
 //
 // Purge needs DELETE on processed_messages and calls, and UPDATE on some columns of consumers.
@@ -64,17 +64,16 @@ type PurgeConfig struct {
 // that is not yet marked as unknown. With UPDATE on calls, Purge marks such a call, so that
 // operators see it. Without that privilege, it deletes the call.
 //
-// Calls are deleted with their messages. The time of each consumer's newest
-// deleted record is stored in consumers.purged_before. This watermark
-// distinguishes a very old message from a new one.
+// Calls are deleted with their messages. The time of each consumer's newest deleted entry is stored
+// in consumers.purged_before. This watermark distinguishes a very old message from a new one.
 //
 // Purge returns the number of deleted rows, even with an error. Each batch is a
 // short transaction, so db must be a pool or a connection. Purge waits between
 // batches to limit the load on consumers.
 //
 // Running consumers and relays purge every six hours, and each process checks at least every 20
-// minutes whether a purge is due. The consumers of a schema share one scan of the records, so a
-// record can stay up to 13 hours beyond its retention.
+// minutes whether a purge is due. The consumers of a schema share one scan of the entries, so an
+// entry can remain up to 13 hours beyond its retention.
 //
 // You may partition processed_messages by hash of message_id, but not by time. Consumers then do
 // not notice lost database commits from a restore that only truncates and refills the table. Purge

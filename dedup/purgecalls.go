@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// PurgeCalls deletes external calls that are older than retention and whose
-// messages have no record. [Store.Purge] deletes the other calls with their
-// messages. Calls with an unknown outcome are kept. Both also keep a call that an
-// operator has resolved, while its message is a discarded dead letter that can be reopened.
+// PurgeCalls deletes external calls that are older than retention and whose messages have no
+// deduplication entry. [Store.Purge] deletes the other calls with their messages. Calls with an
+// unknown outcome are kept. Both also keep a call that an operator has resolved, while its message
+// is a discarded dead letter that can be reopened.
 //
 // It returns the number of deleted calls, even with an error. The arguments are
 // those of [Store.Purge].

@@ -15,8 +15,9 @@ var queryFiles embed.FS
 
 // Store is the processed_messages table of one schema. It is safe for concurrent use.
 //
-// The zero value uses [schema.Default]. Its claims and its version guard refuse the context of a handler
-// whose consumer or API has another schema, because tenants would share their records there.
+// The zero value uses [schema.Default]. Its claims and its version guard reject the context of a
+// handler whose consumer or API has another schema, because tenants would share their processed ids
+// there.
 type Store struct {
 	q *queries // q is nil in the zero value, which uses the default schema.
 }

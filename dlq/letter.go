@@ -32,9 +32,9 @@ const (
 	Crashed Reason = "crashed"
 	// CallUnknown: the outcome of an external call is unknown.
 	CallUnknown Reason = "call_unknown"
-	// AmbiguousID: the message is also known under a second id, and a record or a
-	// call under that id may belong to it. The message is either a duplicate, or a new
-	// message with copied headers.
+	// AmbiguousID: the message is also known under a second id, and a processed id or a call under
+	// that id may belong to it. The message is either a duplicate, or a new message with copied
+	// headers.
 	AmbiguousID Reason = "ambiguous_id"
 	// Removed: an operator took the message out of the inbox.
 	Removed Reason = "removed"

@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// BatchFunc handles one or more messages in one transaction, usually with set-based SQL.
-// The rules of [Func] apply. The messages differ in id and, if they have one, in key.
+// BatchFunc handles one or more messages in one transaction, usually with set-based SQL. The rules
+// of [Func] apply. No two messages in a call have the same id, or the same non-empty key.
 //
-// After an error the transaction is rolled back. Semel then calls the function with
-// each message alone, and only those calls count as attempts.
+// After an error the transaction is rolled back. Semel then calls the function separately for each
+// message, and only those calls count as attempts.
 type BatchFunc func(ctx context.Context, tx pgx.Tx, msgs []*Message) error
 
 // BatchErrors lets a [BatchFunc] return an error for each message, by index. It means
@@ -29,18 +29,18 @@ type collector interface {
 	Collect(run *func(context.Context, pgx.Tx, []*Message, []*Cause) error, msg *Message, cause *Cause) bool
 }
 
-// Batch is for work that one statement can do for many messages, if an ordinary handler in batches
-// is too slow. It returns a handler that passes all its messages of one transaction to f in one
-// call. The inbox's Config.MaxBatch limits their number, and defaults to 1. Call Batch once and
-// reuse the handler. It is safe for concurrent use if f is.
+// Batch returns a handler that passes all its messages in one transaction to f, in a single call.
+// Use it if one statement can do the work for many messages, and an ordinary handler is too slow
+// even in batches. inbox.Config.MaxBatch limits the number of messages, and defaults to 1. Call
+// Batch once and reuse the handler. It is safe for concurrent use if f is.
 //
 // The handler works behind a [Mux] and middleware. In a batch, middleware returns before
 // f runs, so its deadlines and context values do not reach f. Middleware that uses the
 // transaction after the handler makes each message run alone.
 //
-// If middleware has used the transaction before the handler, f gets that message at once,
-// in a call of its own. The middleware of the next message then sees the writes of f, so
-// a check such as "skip if already paid" stays correct.
+// If middleware has used the transaction before the handler, f receives that message immediately,
+// in a separate call. The middleware of the next message then sees the writes of f, so a check such
+// as "skip if already paid" stays correct.
 //
 // The statements of dedup's version guard cause no separate call if the guarded entity is the
 // message's key, because the messages of a batch have different keys. If the guarded entity is

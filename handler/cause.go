@@ -5,11 +5,10 @@ import (
 	"fmt"
 )
 
-// Cause identifies the message and the attempt that a handler runs for. Semel
-// puts it into the context of the handler and of the inbox's
-// Config.Prepare. Read it with [CauseFrom]. The outbox uses it to fill unset
-// fields of events, and the call ledger to identify calls. It is not safe for
-// concurrent modification.
+// Cause identifies the message that a handler is processing, and the current attempt. Semel adds it
+// to the context of the handler and of inbox.Config.Prepare, where you can read it with
+// [CauseFrom]. The outbox uses it to fill in the unset fields of events, and the call ledger uses
+// it to identify calls. It is not safe for concurrent modification.
 type Cause struct {
 	// Consumer is the name of the consumer whose handler runs.
 	Consumer string
@@ -17,12 +16,13 @@ type Cause struct {
 	// Message is the message being handled.
 	Message *Message
 
-	// MessageID is the id under which the message is claimed. Semel also sets it for a
-	// message without an ID, and keeps it for retries and replays. dedup.ID(MessageID).String()
-	// is its text. If it is zero, dedup.MessageID of the message's id applies.
+	// MessageID is the id under which Semel records the message as processed. Semel also sets it
+	// for a message without an ID, and keeps it for retries and replays.
+	// dedup.ID(MessageID).String() is its text. If it is zero, dedup.MessageID of the message's id
+	// applies.
 	//
-	// If the message has no ID, this text replaces it in logs, in the ledger's Call.Message, and as
-	// the cause of outbox events. In a [BatchFunc], read it from the context of [ContextOf].
+	// If the message has no ID, this text replaces it in logs, in the call ledger's Call.Message,
+	// and as the cause of outbox events. In a [BatchFunc], read it from the context of [ContextOf].
 	MessageID [16]byte
 
 	// Attempt is the number of this attempt, starting at 1, or 0 if unknown.
@@ -43,9 +43,9 @@ type Cause struct {
 	queued *queue
 }
 
-// Keep is for the inbox's Config.Prepare; with [Prepared], return the value instead. Keep passes
-// value from Prepare to the handler of the same attempt, which starts after Prepare returns nil.
-// Use the call ledger for values that must outlive the attempt.
+// Keep passes value from inbox.Config.Prepare to the handler of the same attempt, which starts
+// after Prepare returns nil. With [Prepared], return the value from your prepare function instead.
+// For values that must outlive the attempt, use the call ledger.
 func (c *Cause) Keep(value any) { c.kept = value }
 
 // Kept returns the value passed to [Cause.Keep], or nil.
@@ -71,11 +71,13 @@ func (c *Cause) Outcome() Outcome {
 }
 
 // AfterCommit registers f to run after the handler's transaction commits. f must return quickly.
-// The handler's context has ended by then, so f needs [context.WithoutCancel] for a request, as to a cache.
+// The handler's context has ended by then, so f needs [context.WithoutCancel] to send a request,
+// for example to a cache.
 //
-// Without a commit, f never runs. Nor does it if the COMMIT gets no response, or its wait for a synchronous
-// standby is cancelled. Call AfterCommit from the handler's goroutine while the handler runs, from another
-// callback, or inside Run of sqltx or pgxtx. Elsewhere, as in a prepare step, f never runs.
+// If the transaction does not commit, f never runs. It also does not run if the response to the
+// COMMIT is lost, or if the wait for a synchronous standby is cancelled. Call AfterCommit from the
+// handler's goroutine while the handler is running, from another callback, or inside sqltx.Run or
+// pgxtx.Run. If you call it anywhere else, for example in a prepare step, f never runs.
 //
 // A failed Run drops the functions that were registered in it, and so does the
 // rollback of a savepoint from tx.Begin. A savepoint in SQL, such as that of GORM's Transaction,

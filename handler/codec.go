@@ -26,7 +26,7 @@ import (
 // For a request with an idempotency key, Semel stores a hash of the method, path and body. No setting
 // replaces that hash. The request's account, key, route and status stay readable.
 //
-// The command semel shows only the size and the key id of an encoded payload. It can still replay,
+// The semel CLI shows only the size and the key id of an encoded payload. It can still replay,
 // discard and assign dead letters. It cannot publish an encoded event: the attempts fail, and the
 // aggregate waits. Your own tools read dead letters with dlq.Store.WithCodec.
 //
@@ -37,27 +37,28 @@ import (
 //
 // # Failures
 //
-//   - If a message cannot be encoded, it stays unacknowledged and uses no attempt. Store and
-//     Process return the inbox's ErrOutage.
-//   - If a provider's reason cannot be encoded, the call's outcome is recorded without it, and the
-//     log warns.
+//   - If a message cannot be encoded, it stays unacknowledged and the failure does not count as an
+//     attempt. Store and Process return the inbox's ErrOutage.
+//   - If a provider's error response cannot be encoded, the call's outcome is recorded without it,
+//     and Semel logs a warning.
 //   - If an event cannot be encoded, Write returns the error.
 //   - If a response cannot be encoded or decoded, the request gets 500, or 503 if the error is
 //     marked [Unavailable]. Nothing commits.
-//   - If a stored message cannot be decoded, it waits 10 minutes and uses no attempt. If the error
-//     is marked [Unavailable], it is retried sooner.
+//   - If a stored message cannot be decoded, it waits 10 minutes before its next try, which does
+//     not count as an attempt. If the error is marked [Unavailable], it is retried sooner.
 //   - If a dead letter cannot be decoded, Inbox.Replay returns the error and changes nothing. Use
-//     semel dlq replay, so that a process with the key handles it.
+//     "semel dlq replay", so that a process with the key handles it.
 //   - If an event cannot be decoded, the attempt fails and its aggregate waits. An error marked
-//     [Unavailable] uses no attempt. One marked [Permanent] quarantines the event.
+//     [Unavailable] does not count as an attempt. An error marked [Permanent] quarantines the
+//     event.
 type Codec interface {
 	// Encode returns the stored form of payload and the id of the key used. The
 	// key id is text of at most 255 bytes and is stored unencrypted. payload may
 	// be empty but is never nil, because tombstones are not encoded. Encode must
 	// not modify payload, or modify stored after returning.
 	//
-	// If Encode fails, nothing is stored: the message stays unsettled, or the
-	// writer of the event gets the error. The error must not contain the payload.
+	// If Encode fails, nothing is stored: the message is not acknowledged, or the writer of the
+	// event gets the error. The error must not contain the payload.
 	Encode(ctx context.Context, payload []byte) (stored []byte, keyID string, err error)
 
 	// Decode returns the payload that Encode stored under keyID. An old key must

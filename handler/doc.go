@@ -41,7 +41,8 @@
 //   - If the handler returns nil, Semel commits the transaction.
 //   - If the error is wrapped with [Permanent], Semel stops retrying. The message immediately
 //     becomes a dead letter, which is kept for an operator.
-//   - If the error is wrapped with [RetryAfter], Semel waits before the next attempt.
+//   - If the error is wrapped with [RetryAfter], the attempt has failed, and Semel waits for the
+//     given delay before the next one.
 //   - Any other error counts as a failed attempt. Semel retries the message as often as the
 //     consumer's settings allow.
 //

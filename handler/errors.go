@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Permanent marks err as a failure that a retry cannot fix. The message goes to
-// the dead letters immediately. Permanent(nil) is nil.
+// Permanent marks err as a failure that a retry cannot fix. The message immediately becomes a dead
+// letter, which is kept for an operator. Permanent(nil) is nil.
 //
-// An inbox reads up to a million wrapped or joined errors, in up to 10,000 levels. Of a larger error, it keeps
-// only this mark and the text of one cause.
+// A consumer inspects up to a million wrapped or joined errors, in up to 10,000 levels. If an error
+// is larger than that, the consumer keeps only this mark and the text of one cause.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -24,9 +24,9 @@ func IsPermanent(err error) bool {
 	return errors.As(err, &p)
 }
 
-// Unavailable is for the errors of a [Publisher] or a [Codec], and of a handler of package
-// idempotency. It marks err as caused by an unavailable dependency, such as a key service that does
-// not respond. Unavailable(nil) is nil.
+// Unavailable marks err as caused by an unavailable dependency, such as a key service that does not
+// respond. Use it for errors from a [Publisher], a [Codec], or an HTTP handler in package
+// idempotency. Unavailable(nil) is nil.
 //
 // A consumer's handler needs a circuit breaker instead. Without one, the error counts as an
 // ordinary failed attempt, despite this mark.
@@ -44,9 +44,9 @@ func IsUnavailable(err error) bool {
 	return errors.As(err, &u)
 }
 
-// BrokerDown is for the errors of a [Publisher] and a [BacklogSource], and not for those of a
-// handler. It marks err as an outage of the broker that no message can have caused, such as a
-// refused connection or throttling. It implies [Unavailable]. BrokerDown(nil) is nil.
+// BrokerDown marks err as a broker outage that no message can have caused, such as a refused
+// connection or throttling. Use it for errors from a [Publisher] or a [BacklogSource], and not for
+// errors from a handler. It implies [Unavailable]. BrokerDown(nil) is nil.
 //
 // A relay retries such an event without limit, and does not count the attempts. A timeout can be the
 // fault of a large message, which would then be retried for ever. So mark a timeout with Unavailable
@@ -64,10 +64,10 @@ func IsBrokerDown(err error) bool {
 	return errors.As(err, &b)
 }
 
-// RetryAfter is for a handler that knows when a retry can succeed. Otherwise return err unmarked.
-// It marks err as a failed attempt that must not be retried before delay has passed, like an HTTP
-// Retry-After header. The delay may exceed the consumer's maximum retry delay; the message waits in
-// the inbox. RetryAfter(d, nil) is nil. A negative delay counts as 0.
+// RetryAfter marks err as a failed attempt that must not be retried before delay has passed, like
+// an HTTP Retry-After header. Use it if your handler knows when a retry can succeed, and otherwise
+// return err unmarked. The delay may exceed the consumer's maximum retry delay, and the message
+// waits in the inbox. RetryAfter(d, nil) is nil. A negative delay counts as 0.
 //
 // For a stored message, the consumer takes the longer of delay and its own random delay. Short
 // delays thus cannot use up the attempts early. In two cases the consumer uses delay alone: if you set
@@ -91,10 +91,10 @@ func RetryDelay(err error) (delay time.Duration, ok bool) {
 	return 0, false
 }
 
-// InFlight is for an error that occurs only because another process temporarily holds something
-// that the message needs. Return any other error unmarked. The message waits, which does not count as
-// an attempt. Twenty such errors over at least two minutes, or over the consumer's lease if that is
-// longer, count as one failed attempt. InFlight(nil) is nil.
+// InFlight marks err as occurring only because another process temporarily holds something that the
+// message needs. Do not use it for any other error. The message waits, which does not count as an
+// attempt. However, twenty such errors over at least two minutes, or over the consumer's lease if
+// that is longer, count as one failed attempt. InFlight(nil) is nil.
 func InFlight(err error) error {
 	if err == nil {
 		return nil

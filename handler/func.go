@@ -6,9 +6,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Func handles one message. Write one yourself only if the payload is not JSON; otherwise use
-// [JSON]. A handler's writes go through tx, which already holds the claim of the message. Semel
-// begins and ends tx. The package documentation explains how errors are treated.
+// Func is a function that handles one message. Write one yourself only if the payload is not JSON,
+// and otherwise use [JSON]. A handler makes its changes through tx, in which Semel has already
+// recorded the message id. Semel begins and ends the transaction. The package documentation
+// explains how errors are treated.
 //
 // A write through a pool or another transaction can be applied twice. A process
 // logs a warning if none of its first 20 processed messages has used tx.

@@ -15,13 +15,13 @@ import (
 	"github.com/semel-go/semel/internal/jsonfit"
 )
 
-// ErrUndecodable is returned by a typed handler such as [JSON] for a payload
-// that does not fit its type. It is always [Permanent].
+// ErrUndecodable is returned by a typed handler such as [JSON] for a payload that does not match
+// its type. It is always [Permanent].
 var ErrUndecodable = errors.New("payload cannot be decoded")
 
-// JSON returns a handler that decodes the payload into a new T before h sees
-// it. A payload that does not decode fails with [ErrUndecodable]; the error
-// names the place and never shows the payload.
+// JSON returns a handler that decodes the payload into a new T before h sees it. A payload that
+// cannot be decoded fails with [ErrUndecodable]. The error reports where decoding failed, and never
+// includes the payload.
 //
 // The payload must be UTF-8, with or without a byte order mark. UTF-16, compressed
 // payloads and those of a schema registry fail: convert them in a middleware.
@@ -30,21 +30,23 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 // These payloads also fail, although encoding/json accepts them, because h would get an empty or
 // a damaged value:
 //
-//   - Bytes that are not UTF-8, such as text in Windows-1252, if they reach the value. That includes a field
-//     of type [json.RawMessage]. To find out, JSON decodes such a payload twice.
+//   - Bytes that are not UTF-8, such as text in Windows-1252, if they reach the value. That
+//     includes a field of type [json.RawMessage]. To find out, JSON decodes such a payload twice.
 //   - null, unless T is a map, a slice or an interface.
-//   - An object with keys of which none fits the struct T, and likewise a list for a slice of structs.
-//     That also holds for a nested struct that is no pointer, if the whole value stays empty.
-//     A map takes any keys. So does a type with its own UnmarshalJSON or, since Go 1.27, UnmarshalJSONFrom.
-//     A struct whose fields are all pointers does too, because h sees which of them are nil.
-//   - An unknown key that differs only in case, "_" and "-" from a missing field with a JSON tag, at any
-//     depth. An example is amountCents for amount_cents. If the field is a pointer, a leading "_" makes
-//     another name, so MongoDB's _id is no misspelling of id.
-//   - The envelope of a CloudEvent, of SNS or of EventBridge, if the struct has no field for its content.
-//     [Message.ReadHeaders] says when a CloudEvent keeps its envelope.
+//   - A non-empty object in which no key matches a field of the struct T, and likewise a list for a
+//     slice of structs. The same applies to a nested struct that is not a pointer, if the whole
+//     value stays empty. A map accepts any keys. So does a type with its own UnmarshalJSON or,
+//     since Go 1.27, UnmarshalJSONFrom. A struct whose fields are all pointers does too, because h
+//     sees which of them are nil.
+//   - An unknown key that differs only in case, "_" and "-" from a missing field with a JSON tag,
+//     at any depth. An example is amountCents for amount_cents. If the field is a pointer, a
+//     leading "_" is significant, so MongoDB's _id is not treated as a misspelling of id.
+//   - The envelope of a CloudEvent, of SNS or of EventBridge, if the struct has no field for its
+//     content. [Message.ReadHeaders] explains when a CloudEvent keeps its envelope.
 //
-// The types [json.RawMessage] and struct{} take all of these. Further keys are ignored, and the field of a
-// missing key stays zero, as with the payload {}. To require a field, use [Validated].
+// The types [json.RawMessage] and struct{} accept all of these payloads. Additional keys are
+// ignored, and the field of a missing key stays zero, as with the payload {}. To require a field,
+// use [Validated].
 //
 // A number that is decoded into an interface, as in map[string]any, becomes a
 // float64. Above 2^53 it silently loses digits, so an id of 19 digits changes. Use

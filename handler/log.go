@@ -13,11 +13,10 @@ import (
 	"github.com/semel-go/semel/internal/redact"
 )
 
-// Log returns a middleware that logs each run of a handler at debug level, with
-// message id, type, duration and error. For a record without an id, it adds
-// topic, partition and offset. It never logs the payload. A nil logger
-// means [slog.Default]. Semel separately logs the consequence of a
-// failure. The first pass of a [Prepared] handler is not logged.
+// Log returns a middleware that logs each run of a handler at debug level, with message id, type,
+// duration and error. For a Kafka record without an id, it adds topic, partition and offset. It
+// never logs the payload. A nil logger means [slog.Default]. Semel separately logs the consequence
+// of a failure. The first pass of a [Prepared] handler is not logged.
 func Log(logger *slog.Logger) Middleware {
 	return func(next Func) Func {
 		return func(ctx context.Context, tx pgx.Tx, msg *Message) error {

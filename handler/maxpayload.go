@@ -12,8 +12,8 @@ import (
 // It is always [Permanent]: redelivery cannot shrink a payload.
 var ErrPayloadTooLarge = errors.New("payload too large")
 
-// MaxPayload returns a middleware that refuses a message of more than limit
-// bytes with [ErrPayloadTooLarge], before next sees it.
+// MaxPayload returns a middleware that rejects a message of more than limit bytes with
+// [ErrPayloadTooLarge], before next sees it.
 //
 // It panics if limit is not positive.
 func MaxPayload(limit int) Middleware {

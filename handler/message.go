@@ -8,27 +8,30 @@ import (
 // Message is an event as a producer sent it. The same message may arrive many
 // times; [Message.ID] identifies the duplicates.
 //
-// The zero value of every field but ID means "not given".
+// The zero value of every field but ID means "not provided".
 type Message struct {
 	// ID identifies the message among all messages of its consumer. It is the
 	// producer's id, kept byte for byte; it may be any text of up to 255 bytes.
 	//
 	// It is empty if the producer sent none, even if the inbox identifies the message by its
-	// position or by Config.ID. [Cause.MessageID] is always the id that was claimed.
+	// position or by Config.ID. [Cause.MessageID] is always the id under which Semel records the
+	// message.
 	ID string
 
-	// AliasID is a second id that the message carries and that differs from ID:
-	// on RabbitMQ, the message-id header beside the message_id property. If it is
-	// on record with the same or unknown content, the message becomes a dead
-	// letter. The field is not stored.
+	// AliasID is a second id that the message carries and that differs from ID: on RabbitMQ, the
+	// message-id header beside the message_id property. If the consumer has already recorded that
+	// id, with the same or unknown content, the message becomes a dead letter. The field is not
+	// stored.
 	AliasID string
 
 	// Type says what happened, for example "order.paid". A [Mux] routes by it.
 	Type string
 
-	// Key is the ordering key: two handlers of one consumer and key never run at once, in any process.
-	// That excludes Prepare steps. Above READ COMMITTED, the second may miss the writes of the first. A
-	// message with a nil or empty key waits for no other message. The inbox's Config.Key can replace it.
+	// Key is the ordering key: a consumer never runs two handlers for the same key at the same
+	// time, even in different processes. This guarantee does not cover prepare steps. At isolation
+	// levels above READ COMMITTED, the second handler might not see the writes of the first. A
+	// message with a nil or empty key waits for no other message. The inbox's Config.Key can
+	// replace it.
 	Key []byte
 
 	// Version is the sequence number of the aggregate the message is about.
@@ -60,10 +63,10 @@ type Message struct {
 	// field is not stored.
 	Stable []byte
 
-	// Variant names the shape of Payload if a producer sends one message in several
-	// shapes, such as Stripe's API versions. The message's record keeps it. A delivery in
-	// another variant is a duplicate, not a mismatch. If either variant is empty, the
-	// payloads are compared. A stored or replayed message has no Variant.
+	// Variant names the shape of Payload if a producer sends one message in several shapes, such as
+	// Stripe's API versions. Semel stores it with the processed id. A delivery in another variant
+	// is a duplicate, not a mismatch. If either variant is empty, the payloads are compared. A
+	// stored or replayed message has no Variant.
 	Variant string
 
 	// Envelope is the message as it arrived, if [Message.ReadHeaders] unwrapped a
@@ -107,8 +110,8 @@ type Origin struct {
 	// timestamp). Zero where the transport has none.
 	Time time.Time
 
-	// Redelivered reports whether the transport delivered the message before, or a
-	// crashed process may have held it. Semel writes a crash-detection marker for such a message before
+	// Redelivered reports whether the transport delivered the message before, or a crashed process
+	// may have been handling it. Semel writes a crash-detection marker for such a message before
 	// running it, to detect messages that crash the process.
 	Redelivered bool
 }

@@ -26,11 +26,12 @@ var ErrUnknownType = errors.New("unknown message type")
 // skipped message never runs again. The inbox logs each type that the fallback Skip drops, once and up to
 // 200 types.
 //
-// All processes of a consumer take each other's stored messages, so give deployments with different routes
-// different consumer names. In an inbox, the fallback Skip drops no stored message or replay that has
-// reached a route of its own in any process: the attempt fails with ErrUnknownType, as with a nil fallback.
-// The inbox cannot know that of a message that has never run, or whose only run ended in a crash. To drop
-// the retries of a type that you remove, route it to Skip.
+// All processes of a consumer handle each other's stored messages, so use different consumer names
+// for deployments that have different routes. In an inbox, a fallback of Skip does not drop a
+// stored or replayed message that has already reached its own route in any process. Instead, the
+// attempt fails with ErrUnknownType, as it would with a nil fallback. This protection does not
+// cover a message that has never run, or whose only run ended in a crash. To drop the pending
+// retries of a type that you remove, route that type to Skip.
 //
 // If a route leads to another Mux, the innermost one that the message reaches decides whether it has a route.
 // So a message counts as routed if it fails between the two. Put middleware that can fail before the outer
@@ -39,10 +40,11 @@ var ErrUnknownType = errors.New("unknown message type")
 // A message without a type takes the route "", if there is one. If the fallback skips all messages, the
 // inbox reports that to its operators. A type whose own route is [Skip] is never reported.
 //
-// The fallback [Skip] drops no timer, because a timer is set for this very consumer. Nor does it drop a
-// message without a type, except a tombstone, because its sender may name the type in another place.
-// Both fail with ErrUnknownType instead. Any other fallback gets them too, and the inbox reports
-// each message without a type that it skips.
+// A fallback of [Skip] never drops a timer, because a timer is set specifically for this consumer.
+// It also does not drop a message without a type, except a tombstone, because the sender might have
+// put the type somewhere else. Both fail with ErrUnknownType instead. Any other fallback does
+// receive these messages, and the inbox reports each message without a type that the fallback
+// skips.
 //
 // Spring Kafka may write the type in JSON quotes. If the message has the spring_json_header_types
 // header, a route matches with or without them.

@@ -2,25 +2,28 @@ package handler
 
 import "strconv"
 
-// Outcome is how a message ended. The numbers are stored; they never change.
+// Outcome is the result of handling a message. The numeric values are stored in the database, and
+// never change.
 type Outcome int16
 
 // The outcomes. Duplicate and Mismatch describe one delivery and are never
 // stored: the record keeps the outcome of the first delivery.
 const (
-	// Processed: the handler's writes are committed.
+	// Processed means that the handler's changes have been committed.
 	Processed Outcome = 1
-	// Superseded: strictly older than a message already handled; not run.
+	// Superseded means that the message was not handled, because it is strictly older than one that
+	// has already been handled.
 	Superseded Outcome = 2
-	// Skipped: an operator or a policy decided not to run it.
+	// Skipped means that an operator or a policy decided not to handle the message.
 	Skipped Outcome = 3
-	// Stored: accepted into the inbox, to be handled later.
+	// Stored means that the message has been saved in the inbox table, to be handled later.
 	Stored Outcome = 4
-	// Dead: in the dead letters, waiting for an operator.
+	// Dead means that the message is a dead letter, and is waiting for an operator.
 	Dead Outcome = 5
-	// Duplicate: its effect was committed before.
+	// Duplicate means that the message's effect had already been committed.
 	Duplicate Outcome = 6
-	// Mismatch: the id was seen before with another payload; this one was not run.
+	// Mismatch means that the message was not handled, because its id had already been seen with a
+	// different payload.
 	Mismatch Outcome = 7
 )
 

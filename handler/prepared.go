@@ -15,14 +15,14 @@ import (
 // not a failure: middleware that counts or logs errors should ignore it.
 var ErrNotPrepared = twopass.ErrPending
 
-// Prepared is like [Validated], and first runs prepare, which holds no transaction and
-// no connection. Use prepare for calls to other services. h gets the result of prepare. An error
-// of prepare is treated like an error of h. Each attempt runs prepare again, so use calls.Step
-// for a call that must take effect once.
+// Prepared is like [Validated], but first runs prepare, outside the transaction and without
+// occupying a database connection. Use prepare to call other services. Its result is passed to h,
+// and its errors are treated like errors from h. Every attempt runs prepare again, so use
+// calls.Step for a call that must take effect only once.
 //
-// Only a valid message that reaches this handler is prepared. So a [Mux], a version
-// guard or any other middleware that skips or refuses a message also prevents its call.
-// Call Prepared once and reuse the handler. It is safe for concurrent use if prepare and h are.
+// Only a valid message that reaches this handler is prepared. So a [Mux], a version guard or any
+// other middleware that skips or rejects a message also prevents its call. Call Prepared once and
+// reuse the handler. It is safe for concurrent use if prepare and h are.
 //
 // It panics if prepare or h is nil.
 //
@@ -32,26 +32,26 @@ var ErrNotPrepared = twopass.ErrPending
 // decodes and validates the payload, and returns [ErrNotPrepared]. The inbox rolls
 // back and runs prepare. The second pass runs h, in a new transaction.
 //
-//   - Middleware that counts messages in memory, such as a rate limiter, sees both passes.
-//     It could refuse the second when the call has already been made, so limit the rate of calls
-//     in the function that sends them. [Log], circuit breakers, observers and tracers see one run.
+//   - Middleware that counts messages in memory, such as a rate limiter, sees both passes. It could
+//     reject the second pass when the call has already been made, so limit the rate of calls in the
+//     function that sends them. [Log], circuit breakers, observers and tracers see one run.
 //   - The context of prepare has the values that middleware has set. If middleware has set a
-//     deadline, as [Timeout] does, prepare gets the time that the first pass has left.
-//     Keep that timeout above the call's own Options.Timeout.
-//   - Middleware does not see the error of prepare. The second pass gets a new copy of the
-//     message, so only the result carries values from prepare to h.
+//     deadline, as [Timeout] does, prepare gets the time that the first pass has left. Keep that
+//     timeout above the call's own Options.Timeout.
+//   - Middleware does not see the error of prepare. The second pass gets a new copy of the message,
+//     so only the result carries values from prepare to h.
 //   - No lock is held between the passes, or between attempts. If a newer version commits
-//     meanwhile, a version guard skips the message although its call may be made. h does not
-//     run then, and the ledger reports the call to an operator.
+//     meanwhile, a version guard skips the message although its call may already have been made. h
+//     does not run then, and the call ledger reports the call to an operator.
 //
 // # Limits
 //
 // A message may reach only one Prepared handler, once: make several calls in one prepare,
 // and do not retry the handler in middleware.
 //
-// Messages of a type that has reached this handler join no batch. With the inbox's
-// Config.Shadow they become dead letters without a call. Outside an inbox the handler
-// fails, and runs neither function.
+// Once a message type has reached this handler, messages of that type are no longer included in
+// batches. With inbox.Config.Shadow, they become dead letters, and no call is made. Outside an
+// inbox, the handler fails without running either function.
 //
 // The payload must be JSON. Convert other formats in a middleware.
 func Prepared[T Validator, R any](

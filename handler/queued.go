@@ -36,15 +36,15 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 	return ctx.Err()
 }
 
-// Queued is for statements that do not depend on each other's results, if an ordinary handler in
-// batches is too slow. It returns a handler for a function that queues its statements on b instead
-// of sending them. The statements of all messages of a transaction travel in one round trip, in the
-// order in which the handlers ran. The inbox's Config.MaxBatch limits the number of messages, and
-// defaults to 1. The handler is safe for concurrent use if f is.
+// Queued returns a handler for a function that queues its statements on b instead of sending them.
+// Use it if the statements do not depend on each other's results, and an ordinary handler is too
+// slow even in batches. The statements for all messages in a transaction are sent in one round
+// trip, in the order in which the handlers ran. The inbox's Config.MaxBatch limits the number of
+// messages, and defaults to 1. The handler is safe for concurrent use if f is.
 //
-// f runs for one message, with that message's context. If it returns an error, nothing of b
-// is sent. The arguments of its statements are encoded later, so it must not reuse their
-// memory. Statements that control the transaction, such as COMMIT or SAVEPOINT, are refused.
+// f runs for one message, with that message's context. If it returns an error, none of the
+// statements in b are sent. The arguments of its statements are encoded later, so it must not reuse
+// their memory. Statements that control the transaction, such as COMMIT or SAVEPOINT, are rejected.
 //
 // To check a result, set a callback such as [pgx.QueuedQuery.Exec]. Its error fails the
 // message. It may call [Cause.End] and [Cause.AfterCommit]. If it queues on b, the attempt
@@ -94,7 +94,7 @@ func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func 
 	}
 }
 
-// QueuedJSON replaces [Queued] if the payload is JSON. The payload is decoded into a new T, by the
+// QueuedJSON is like [Queued], but for JSON payloads. The payload is decoded into a new T, by the
 // rules of [JSON].
 //
 // It panics if f is nil, or if the fields of the struct T are all unexported.

@@ -8,11 +8,11 @@ import (
 // Source is where messages come from: a Kafka consumer group member, a RabbitMQ
 // consumer, a queue in memory.
 //
-// Run delivers messages to sink until ctx ends. Then it stops fetching and
-// waits until every [Delivery] is settled or returned. It acknowledges the
-// settled ones and returns nil. It waits out temporary failures, such as an
-// unavailable broker. It returns an error for permanent ones, such as a
-// forbidden topic or an invalid configuration.
+// Run delivers messages to sink until ctx ends. Then it stops fetching and waits until every
+// [Delivery] is either settled, which means that its outcome is committed, or returned for
+// redelivery. It acknowledges the settled ones and returns nil. It waits out temporary failures,
+// such as an unavailable broker. It returns an error for permanent ones, such as a forbidden topic
+// or an invalid configuration.
 //
 // Run must not acknowledge a message before its Settled was called. It must
 // redeliver a returned message: immediately if possible, otherwise through the
@@ -84,10 +84,10 @@ type Delivery struct {
 	// delivery, without waiting for a worker or a dependency. It also does so during
 	// a drain, if the context of Deliver has not ended.
 	//
-	// Semel does not store the message ahead of an earlier delivery of its key that
-	// it still holds. It cannot see an earlier message that was returned or not delivered.
-	// An ordered source must not set NearLimit while such a message is unsettled, or
-	// the stored one overtakes it.
+	// Semel does not store the message ahead of an earlier delivery with the same key that is still
+	// in memory. It cannot see an earlier message that was returned or not delivered. An ordered
+	// source must not set NearLimit while such a message is unsettled, or the stored one overtakes
+	// it.
 	NearLimit bool
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ErrInvalid is returned by [Validated] and [Prepared] for a payload that its
-// Validate method refuses. It is always [Permanent].
+// ErrInvalid is returned by [Validated] and [Prepared] for a payload that its Validate method
+// rejects. It is always [Permanent].
 var ErrInvalid = errors.New("payload is invalid")
 
 // Validator is a payload that checks itself.
@@ -19,9 +19,10 @@ type Validator interface {
 	Validate() error
 }
 
-// Validated replaces [JSON] if your type has a Validate method, for example to require a field. It
-// runs h only for a valid value. Any other value fails with [ErrInvalid], and the message becomes a
-// dead letter. The handler is safe for concurrent use if h is.
+// Validated is like [JSON], but also calls the Validate method of your type, which can check for
+// required fields, for example. It runs h only for a valid value. Any other value fails with
+// [ErrInvalid], and the message becomes a dead letter. The handler is safe for concurrent use if h
+// is.
 //
 // If Validate has a pointer receiver, h must take a pointer.
 //

@@ -67,9 +67,9 @@ const headerDebeziumID = "id"
 // in Process. The consumer ignores them too if it has Config.ID or BadIDPosition, or if the id in those
 // headers is unusable or is repeated with differing values.
 //
-// On Kafka, the consumer also looks for a record and calls under the position of an event with "ce-"
-// headers, because an old release may have handled the event without reading them.
-// That costs three more round trips, also in a batch, so prefer "ce_".
+// On Kafka, the consumer also looks for a processed id and for calls under the position of an event
+// with "ce-" headers, because an old release may have handled the event without reading them. That
+// costs three more round trips, also in a batch, so prefer "ce_".
 //
 // # Repeated id headers
 //

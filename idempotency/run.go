@@ -31,9 +31,9 @@ const (
 	recheckDelay = time.Second
 )
 
-// Run purges the expired keys of all APIs in the schema, at its start and then every few minutes.
-// It blocks until ctx ends, and then returns nil. Requests do not depend on it, and any number
-// of processes may call it.
+// Run purges the expired keys of all APIs in the schema, when it starts and then every few minutes.
+// It blocks until ctx ends, and then returns nil. Requests do not depend on it, and any number of
+// processes may call it.
 //
 // Pass it to the Run of a semel.Service as a task. If both have the same pool, requests then take
 // turns with the service's consumers, so that together they leave 2 connections free. On any pool,

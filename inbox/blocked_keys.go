@@ -19,13 +19,14 @@ const (
 	checkBlockedEvery = 10 * time.Second
 )
 
-// BlockedKey is a key whose first message has been failing, postponed or parked for
-// at least 5 minutes. With [Strict] and [ViaInbox] its later messages cannot run. A key counts at once
-// if a message waits behind its dead letter, or 10,000 behind a failing message.
+// BlockedKey describes a key whose first message has been failing, postponed or a dead letter for
+// at least 5 minutes. With [Strict] and [ViaInbox], later messages with that key cannot run. A key
+// counts as blocked immediately if a message is waiting behind its dead letter, or if 10,000
+// messages are waiting behind a failing message.
 //
-// Those messages wait from the first failure on, and semel inbox list -state behind shows them at once.
-// [Stats.BlockedKeys], semel doctor and a warning every 5 minutes name the 20 blocked keys that
-// hold up the most messages. A consumer looks for them every 10 s.
+// Those messages wait from the first failure on, and "semel inbox list -state behind" shows them
+// immediately. [Stats.BlockedKeys], "semel doctor" and a warning that is logged every 5 minutes
+// list the 20 blocked keys that hold up the most messages. A consumer looks for them every 10 s.
 //
 // A mismatch dead letter does not block its key. A key is not blocked if it only has a
 // backlog without errors, or if it waits for an open breaker or a rate limit.

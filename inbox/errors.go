@@ -13,10 +13,10 @@ import (
 )
 
 var (
-	// ErrOutage is wrapped by the error of [Inbox.Process] and [Inbox.Replay] while the
-	// database, the codec or a dependency ([DependencyError]) is unavailable. Process also
-	// returns it after "semel consumer pause". No attempt is spent. Do not acknowledge the message;
-	// retry later.
+	// ErrOutage is wrapped by the error of [Inbox.Process] and [Inbox.Replay] while the database,
+	// the codec or a dependency ([DependencyError]) is unavailable. Process also returns it after
+	// "semel consumer pause". The error does not count as an attempt. Do not acknowledge the
+	// message, and retry it later.
 	ErrOutage = result.ErrOutage
 
 	// ErrDraining is the cause with which handlers are cancelled after
@@ -60,8 +60,8 @@ var (
 	// event that is older than the retention.
 	ErrTooOld = result.ErrTooOld
 
-	// ErrPooler is returned at start when a transaction pooler loses the prepared statements
-	// that pgx uses by default. If Semel notices the loss only later, it counts as an outage.
+	// ErrPooler is returned at startup when a transaction pooler loses the prepared statements that
+	// pgx uses by default. If Semel notices the loss only later, it counts as an outage.
 	//
 	// PgBouncer 1.21 and newer keeps prepared statements if max_prepared_statements is above
 	// 0, which is the default since 1.24.
@@ -69,22 +69,22 @@ var (
 )
 
 var (
-	// ErrSynchronousCommit is returned at start when synchronous_commit is off. A server
-	// crash could then lose acknowledged messages.
+	// ErrSynchronousCommit is returned at startup when synchronous_commit is off. A server crash
+	// could then lose acknowledged messages.
 	ErrSynchronousCommit = startup.ErrSynchronousCommit
 
-	// ErrEncoding is returned at start when the database is not UTF8.
+	// ErrEncoding is returned at startup when the database is not UTF8.
 	ErrEncoding = startup.ErrEncoding
 
-	// ErrReadOnlyDatabase is returned at start when the database takes no writes.
+	// ErrReadOnlyDatabase is returned at startup when the database does not accept writes.
 	ErrReadOnlyDatabase = startup.ErrReadOnlyDatabase
 
-	// ErrIsolation is returned at start when [Strict] or [ViaInbox] is set and transactions
-	// are not READ COMMITTED. With [Config.Serial], it is returned for REPEATABLE READ.
+	// ErrIsolation is returned at startup when [Strict] or [ViaInbox] is set and transactions are
+	// not READ COMMITTED. With [Config.Serial], it is returned for REPEATABLE READ.
 	ErrIsolation = startup.ErrIsolation
 
-	// ErrUnordered is returned by [Inbox.Run] or semel.New when [Strict] ordering is asked for and
-	// the source does not keep the order of a key.
+	// ErrUnordered is returned by [Inbox.Run] or semel.New when [Strict] ordering is configured and
+	// the source does not preserve the order of messages with the same key.
 	ErrUnordered = errors.New("source does not guarantee per-key ordering")
 )
 
@@ -103,9 +103,9 @@ func (e *PanicError) Unwrap() error {
 	return err
 }
 
-// DependencyError is returned by [Inbox.Process] and [Inbox.Replay] while a dependency
-// is unavailable. It wraps [ErrOutage]: no attempt is spent, and the caller must wait and
-// repeat the message.
+// DependencyError is returned by [Inbox.Process] and [Inbox.Replay] while a dependency is
+// unavailable. It wraps [ErrOutage], and does not count as an attempt. The caller must wait, and
+// then retry the message.
 type DependencyError struct {
 	Name string // of its breaker
 	Err  error

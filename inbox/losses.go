@@ -33,8 +33,8 @@ type Loss struct {
 	// Source is the Kafka consumer group. It is empty for the sources that cannot be rewound.
 	Source string
 
-	// The offsets from FromOffset up to, but without, ToOffset must be read again.
-	// Topic is empty if the source cannot be rewound.
+	// The offsets from FromOffset up to, but not including, ToOffset must be read again. Topic is
+	// empty if the source cannot be rewound.
 	Topic                string
 	Partition            int32
 	FromOffset, ToOffset int64

@@ -9,10 +9,10 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 )
 
-// Observer is for a program without a semel.Service, or for your own monitoring. Otherwise set the
-// service's Telemetry. It receives the events of the code that handles the messages of
-// an [Inbox]. The message waits for Observe, so Observe must return soon. It must be safe for
-// concurrent use.
+// Observer is notified of each step in the handling of an [Inbox]'s messages. Use it in a program
+// without a semel.Service, or for your own monitoring. Otherwise set the service's Telemetry. The
+// message waits for Observe, so Observe must return quickly. It must also be safe for concurrent
+// use.
 type Observer interface {
 	Observe(ctx context.Context, e Event)
 }
@@ -44,7 +44,7 @@ type EventKind int
 // The events. A message whose first attempt succeeds meets Claimed, Handled, Committing, Committed and
 // Settled, in that order.
 const (
-	// Claimed: the message's record is written, but not committed yet.
+	// Claimed: the processed id is written, but not committed yet.
 	Claimed EventKind = iota + 1
 	// Handled: the handler returned nil.
 	Handled
@@ -54,7 +54,7 @@ const (
 	Committed
 	// AttemptFailed: an attempt failed and another one will follow.
 	AttemptFailed
-	// DeadLettered: the message is in the dead letters, committed.
+	// DeadLettered: the message has become a dead letter, and that is committed.
 	DeadLettered
 	// Settled: the message has its outcome; it is acknowledged next.
 	Settled
@@ -88,7 +88,7 @@ var eventNames = [...]string{
 	Storing: "storing", Taken: "taken", Leaving: "leaving", Parking: "parking",
 }
 
-// String returns the event's name as it stands in logs and metrics.
+// String returns the event's name as it appears in logs and metrics.
 func (k EventKind) String() string {
 	if k > 0 && int(k) < len(eventNames) {
 		return eventNames[k]
@@ -112,9 +112,10 @@ func (l observerList) Observe(ctx context.Context, e Event) {
 	}
 }
 
-// Tracer is for a program without a semel.Service, or for your own tracing. Otherwise set the
-// service's Telemetry. It surrounds the steps of a message with spans. The module telemetry/otel
-// implements it. It must return soon and be safe for concurrent use. A panic is logged.
+// Tracer creates spans for the steps in the handling of a message. Use it in a program without a
+// semel.Service, or for your own tracing. Otherwise set the service's Telemetry. The module
+// telemetry/otel implements it. It must return quickly and be safe for concurrent use. A panic is
+// logged.
 type Tracer interface {
 	// StartStep returns the context of a step: ctx, or ctx with more values. Nested steps,
 	// user code and the [Observer] receive that context. Semel calls end once, when

@@ -15,15 +15,16 @@ import (
 	"github.com/semel-go/semel/internal/tables/stored"
 )
 
-// Replay is for a program that has the handler and needs the outcome. Other tools use package inbox/repair.
-// Replay handles a dead letter of this consumer again, with a new budget of attempts. Success resolves the
-// dead letter in the handler's transaction. A new failure updates it and leaves it open.
+// Replay handles one of this consumer's dead letters again, with a fresh set of attempts. If the
+// handler succeeds, the dead letter is resolved in the handler's transaction. If it fails again,
+// the dead letter is updated and remains open. Use Replay in a program that has the handler and
+// needs the outcome. For other tools, use package inbox/repair.
 //
-// The message passes through the inbox, so a replay survives a crash and a parked message
-// keeps its place. The outcome is Stored if its [Config.QuickAttempts] fail, its key has earlier
-// messages, or this process has no handler for its type. It is also Stored while the
-// consumer is paused. [Inbox.Work] or [Inbox.Run] then continues. The other outcomes are
-// Processed, Superseded, Skipped, Duplicate and Dead.
+// The message passes through the inbox, so a replay survives a crash and a dead letter that blocks
+// its key keeps its position. The outcome is Stored if its [Config.QuickAttempts] fail, its key has
+// earlier messages, or this process has no handler for its type. It is also Stored while the
+// consumer is paused. [Inbox.Work] or [Inbox.Run] then continues. The other outcomes are Processed,
+// Superseded, Skipped, Duplicate and Dead.
 //
 // Concurrent replays of one dead letter have one effect; the second outcome is Duplicate.
 // Replaying a mismatch runs the second payload as a message of its own.

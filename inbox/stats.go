@@ -42,8 +42,9 @@ type Stats struct {
 
 	GatesClosed []string // unavailable dependencies of [Config.Gates]
 
-	// Blocked counts the keys that their first message holds up (see [BlockedKey]), and BlockedKeys names
-	// 20 of them. With [Strict] or [ViaInbox], Run and Work refresh both every 10 s.
+	// Blocked counts the keys that are blocked by their first message (see [BlockedKey]), and
+	// BlockedKeys lists 20 of them. With [Strict] or [ViaInbox], Run and Work refresh both every 10
+	// s.
 	Blocked     int
 	BlockedKeys []BlockedKey
 }
@@ -68,8 +69,8 @@ func (c *counters) handled() int64 {
 	return c.outcomes[handler.Processed].Load() + c.outcomes[handler.Superseded].Load() + c.outcomes[handler.Skipped].Load()
 }
 
-// Stats is for code that reads this process's counters, such as a test. For monitoring, set the
-// Telemetry of a semel.Service. Stats returns a snapshot. It is safe for concurrent use.
+// Stats returns a snapshot of this process's counters, for example for a test. For monitoring, set
+// the Telemetry of a semel.Service instead. It is safe for concurrent use.
 func (in *Inbox) Stats() Stats {
 	c := &in.reporter.counters
 	running, waiting := in.dispatcher.Counts()

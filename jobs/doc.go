@@ -39,8 +39,8 @@
 // Semel remembers the id of a finished job only for the queue's [inbox.Config.Retention], after
 // which the job can be added again. Second, a job can no longer be cancelled once it is due.
 //
-// A job never starts early. Each process looks for new jobs once per second, so a job can start up
-// to a second late.
+// A job never starts early. Each process looks for new jobs once per second, so a job can start a
+// second late even if a worker is free.
 //
 // # Payloads
 //

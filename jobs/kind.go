@@ -20,27 +20,31 @@ const idSeparator = ":"
 
 var errUndefined = errors.New("the kind of job is not defined: get it from jobs.Define")
 
-// Spec says how the id and the key of a job follow from its payload. Its functions must depend only
+// Spec defines how a job's id and key are derived from its payload. Its functions must depend only
 // on their argument.
 type Spec[T any] struct {
-	// ID is required, and names the work that must happen once, such as the id of an invoice. The job's id is
-	// its type, a colon and this text, so two kinds may use the same text. That id has at most 255 bytes.
-	// If the same work may happen again, as a second attempt to charge does, add a counter to the text.
+	// ID is required, and returns a text that identifies the work that must happen once, such as an
+	// invoice id. The job's id consists of its type, a colon and this text, so two kinds can use
+	// the same text. The complete id can have at most 255 bytes. If the same work may legitimately
+	// happen again, such as a second attempt to charge a card, add a counter to the text.
 	//
-	// The idempotency key of a call follows from the job's id. So the text must be the same if your
-	// transaction runs again, as after a restore, and must not be drawn at random in this function. It must also
-	// differ between databases and tenants, which a number from a sequence does not.
+	// The idempotency key of a call is derived from the job's id. The text must therefore be the
+	// same if your transaction runs again, for example after a restore, and this function must not
+	// generate it at random. It must also be unique across databases and tenants, which a number
+	// from a sequence is not.
 	ID func(T) string
 
-	// Key is optional. Jobs of one queue that have the same key, such as an account's id, are handled one at a
-	// time. An empty key is no key. [inbox.Timer.Key] describes their order.
+	// Key is optional. Jobs in one queue that have the same key, such as an account's id, are
+	// handled one at a time. An empty result means that the job has no key. [inbox.Timer.Key]
+	// describes their order.
 	//
 	// The calls and reads of [Kind.Run] can still overlap on two replicas. To prevent that, give the queue the
 	// ordering [inbox.ViaInbox].
 	Key func(T) string
 }
 
-// Kind is a type of job whose payload is a T. It adds and cancels such jobs, and joins them to their handler.
+// Kind is a type of job whose payload is a T. It adds and cancels such jobs, and connects them to
+// their handler.
 //
 // Create a Kind with [Define]. It is a small, immutable value, and is safe for concurrent use.
 type Kind[T any] struct {
@@ -60,8 +64,10 @@ type Kind[T any] struct {
 // Define adds a kind of job to q, and returns it. typ, such as "charge", is stored with each job, so keep it
 // stable. The name of the Go type T is not stored.
 //
-// Define panics if spec has no ID, if q already has that type or a consumer, or if a value of T would not
-// survive as JSON. The package documentation lists those types, under "Payloads".
+// Define panics if spec has no ID, if q already has that type, if the type and another type in q
+// differ only by a suffix that begins with a colon, if [Queue.Consumer] has already been called, or
+// if a value of T could lose data when it is stored as JSON. The package documentation lists those
+// types, under "Payloads".
 func Define[T any](q *Queue, typ string, spec Spec[T]) Kind[T] {
 	if q == nil {
 		panic(fmt.Sprintf("jobs: the queue of kind %q is nil", typ))
@@ -94,11 +100,12 @@ func (k Kind[T]) At(t time.Time) Kind[T] {
 // Add stores a job in tx, which may be a handler's transaction. The job exists only if tx commits. It is due
 // at once, unless k comes from [Kind.After] or [Kind.At].
 //
-// Add never replaces a job. If the job's id is in use, Add changes nothing, reports false, and tx can go on.
-// An id is in use while its job is waiting, running or a dead letter. After the job has succeeded or was
-// discarded, the id is remembered for the queue's [inbox.Config.Retention], which defaults to 14 days.
-// After that time, Add adds the job again. So a job that charges must also check in your own tables that the
-// charge is still open, for example with the If of a provider.Call.
+// Add never replaces a job. If the job's id is in use, Add changes nothing and reports false, and
+// tx remains usable. An id is in use while its job is waiting, running or a dead letter. After the
+// job has succeeded or was discarded, the id is remembered for the queue's
+// [inbox.Config.Retention], which defaults to 14 days. After that time, Add adds the job again. So
+// a job that charges must also check in your own tables that the charge is still open, for example
+// with the If of a provider.Call.
 //
 // To change the time or the payload of a job, call [Kind.Cancel] and then Add, in one transaction.
 //
@@ -106,10 +113,11 @@ func (k Kind[T]) At(t time.Time) Kind[T] {
 // calls, exactly one reports true. Above READ COMMITTED, the other one returns a serialization failure, and
 // reports false when you repeat its transaction.
 //
-// Add returns an error, and sends nothing, if [Spec.ID] is empty, or if the JSON has more than 256 KiB. It also
-// does so if the handler would get another value, as for a string that is not UTF-8. If a job's handler adds that
-// job's own id, the error is [handler.Permanent], because the job would never run again: put a counter or a cursor
-// into the id. Add does not call Validate.
+// Add returns an error, and sends nothing, if [Spec.ID] is empty, or if the JSON has more than 256
+// KiB. It also does so if the handler would receive a different value, for example because a string
+// is not valid UTF-8. If a job's handler adds that job's own id, the error is [handler.Permanent],
+// because the job would never run again: put a counter or a cursor into the id. Add does not call
+// Validate.
 func (k Kind[T]) Add(ctx context.Context, tx pgx.Tx, value T) (added bool, err error) {
 	timer, err := k.timerOf(ctx, value)
 	if err != nil {
@@ -151,8 +159,9 @@ func (k Kind[T]) CancelSQL(ctx context.Context, tx *sql.Tx, value T) (cancelled 
 
 // Handle returns the route that lets h handle the jobs of k. Pass it to [Queue.Consumer].
 //
-// The writes of h through tx commit together with the end of the job, and so take effect once. If h returns
-// an error, the job is retried, as with any [handler.Func]. h must not call another service: use [Kind.Run] for that.
+// The changes that h makes through tx are committed together with the completion of the job, and so
+// take effect only once. If h returns an error, the job is retried, as with any [handler.Func]. h
+// must not call another service: use [Kind.Run] for that.
 //
 // If T or *T is a [handler.Validator], each attempt first validates the payload. An invalid job becomes a
 // dead letter. Handle panics if h is nil.
@@ -169,8 +178,9 @@ type Handler[T any] interface {
 	typed.Sealed[T]
 }
 
-// Run is [Kind.Handle] for a job that calls another service. The call runs before the job's transaction, and
-// holds no connection. Each attempt validates the payload once before the call, and never after it.
+// Run is like [Kind.Handle], but for a job that calls another service. The call runs before the
+// job's transaction, and does not occupy a database connection. Each attempt validates the payload
+// once before the call, and never after it.
 //
 // Run panics if h is nil or empty.
 func (k Kind[T]) Run(h Handler[T]) Route {

@@ -39,7 +39,8 @@ func NewQueue(name string, cfg inbox.Config) *Queue {
 	return &Queue{name: name, cfg: cfg, timers: timers}
 }
 
-// Route joins a kind to its handler. Get one from [Kind.Handle] or [Kind.Run], and pass it to [Queue.Consumer].
+// Route connects a kind to its handler. Get one from [Kind.Handle] or [Kind.Run], and pass it to
+// [Queue.Consumer].
 type Route struct {
 	queue  *Queue
 	typ    string
@@ -49,9 +50,9 @@ type Route struct {
 // Consumer returns the consumer that runs the jobs of q. List it in [semel.Config.Consumers].
 // A process that only adds jobs need not call Consumer.
 //
-// You may change the result, for example to set Config.Workers or to wrap its Handler in middleware. But
-// [semel.New] refuses it if you change its Name or Config.Schema, or add or remove a Config.Codec, because
-// jobs are added with the settings of [NewQueue].
+// You may change the result, for example to set Config.Workers or to wrap its Handler in
+// middleware. But [semel.New] rejects it if you change its Name or Config.Schema, or add or remove
+// a Config.Codec, because jobs are added with the settings of [NewQueue].
 //
 // Consumer panics unless it gets exactly one route for each kind of q. It may be called again with other
 // routes, for example by each test.

@@ -22,7 +22,7 @@ var (
 	// must resolve the conflict.
 	ErrArchiveConflict = archive.ErrConflict
 
-	// ErrBadObjectName is returned for a name that [CheckObjectName] refuses.
+	// ErrBadObjectName is returned for a name that [CheckObjectName] rejects.
 	ErrBadObjectName = errors.New("invalid object name")
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Queue replaces [Write] in a [handler.Queued], which has a batch and no transaction. It queues
-// events for the outbox of the default schema, see [Writer.Queue].
+// Queue queues events for the outbox in the default schema. Use it instead of [Write] in a
+// [handler.Queued], which receives a batch instead of a transaction. See [Writer.Queue].
 func Queue(ctx context.Context, b *pgx.Batch, events ...Event) error {
 	return Writer{}.Queue(ctx, b, events...)
 }
@@ -19,7 +19,7 @@ func Queue(ctx context.Context, b *pgx.Batch, events ...Event) error {
 // handler's context, from which the events inherit defaults such as [Event.CausationID]. Outside a
 // handler, send b in the transaction of the change that the events describe.
 //
-// If an event is refused with [ErrBadEvent], or the codec fails, b is unchanged.
+// If an event is rejected with [ErrBadEvent], or the codec fails, b is unchanged.
 func (w Writer) Queue(ctx context.Context, b *pgx.Batch, events ...Event) error {
 	rows, err := w.rowsOf(ctx, events)
 	if err != nil || len(rows) == 0 {

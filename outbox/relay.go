@@ -42,11 +42,11 @@ type Relay struct {
 // alias, so that its public API does not grow.
 type controlled = control.Handle[control.Relay]
 
-// NewRelay returns a relay that sends the outbox to publisher. It does no I/O
-// and reports all invalid settings together. The caller keeps ownership of pool
-// and publisher. The pool must allow four connections. The relay holds them only for single
-// statements. All relays on a pool share one more, outside the pool, for LISTEN. While a statement
-// gets no response, they also connect briefly outside the pool, to look for a new primary.
+// NewRelay returns a relay that sends the outbox to publisher. It does no I/O and reports all
+// invalid settings together. The caller keeps ownership of pool and publisher. The pool must allow
+// at least four connections. The relay holds them only for single statements. All relays on a pool
+// share one additional connection, outside the pool, for LISTEN. While a statement gets no
+// response, they also connect briefly outside the pool, to look for a new primary.
 func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) (*Relay, error) {
 	switch {
 	case pool == nil:
@@ -80,22 +80,22 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // events, releases its shards and returns nil. To publish the pending events
 // first, call [Relay.Flush] before you end ctx.
 //
-// While the database or the broker is unavailable, Run logs that and waits,
-// which does not count as an attempt. It returns an error if it cannot start. That
-// happens if the tables are missing, inaccessible or of another version, or
-// were restored without their sequences. It also happens if the outbox has another destination, or
-// if one of Semel's publishers has invalid settings.
+// While the database or the broker is unavailable, Run logs the outage and waits, which does not
+// count as an attempt. It returns an error if it cannot start. That happens if the tables are
+// missing, inaccessible or of another version, or were restored without their sequences. It also
+// happens if the outbox has another destination, or if one of Semel's publishers has invalid
+// settings.
 //
 // If a publisher to RabbitMQ has a Declare, Run first waits up to 5 s for the broker, and returns an error if
 // an exchange or a queue exists in another form. A later conflict does not end Run: the relay reports an issue
 // that requires action, and resumes after the repair.
 //
-// With a synchronous standby, Run publishes only events that the standby has. After a
-// failover, a restore or a restart of the server, it reads the table again from its start.
-// It closes the connections of the pool on which it meets a read-only server.
+// With a synchronous standby, Run publishes only events that the standby has. After a failover, a
+// restore or a restart of the server, it reads the table again from the beginning. It closes the
+// connections of the pool on which it meets a read-only server.
 //
-// If the outbox table or its sequence is replaced or restarted meanwhile, Run logs an
-// error and gives its shards back. It continues as soon as its start checks pass on the new table.
+// If the outbox table or its sequence is replaced or restarted meanwhile, Run logs an error and
+// releases its shards. It continues as soon as its startup checks pass on the new table.
 //
 // # Several relays
 //
@@ -122,21 +122,22 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // Run cannot see the destination of your own publisher, or the target that a routing function chooses.
 // A broker's addresses may change, so the relays and semel doctor only warn if those of two relays differ.
 //
-// The event of a dead letter is quarantined if it would go where ordinary events of this outbox go. Run
-// compares it with one event of each aggregate type and type, among those that it has sent and up to
-// 100,000 in the table.
+// A routed dead letter (see inbox.Config.DeadLetterRoute) is quarantined if it would be sent to the
+// same destination as this outbox's ordinary events. Run compares it with one event of each
+// aggregate type and type, among those that it has sent and up to 100,000 in the table.
 //
 // # Partial outages
 //
 // A slow topic delays only its own events. On Kafka, a partition without a leader counts as an
-// outage, so its events just wait. With other publishers, the relay blames the failing events if it
-// can publish others. It quarantines them after [RelayConfig.MaxAge].
+// outage, so its events just wait. With other publishers, the relay attributes the failures to the
+// events themselves if it can publish other events. It quarantines them after [RelayConfig.MaxAge].
 //
 // # Failovers
 //
 // To be sure that a synchronous standby has the events, Run makes one commit that waits for it,
-// after each read that finds events. While the standby is unavailable, the events wait and use no
-// attempts. Without such a standby, a failover can remove an event that was published.
+// after each read that finds events. While the standby is unavailable, the events wait, which does
+// not count as an attempt. Without such a standby, a failover can remove an event that was
+// published.
 //
 // After a failover, Run first finishes its attempts in progress. The order holds even if the
 // database reuses values of seq. If the database has forgotten that an event was published, Run
@@ -173,11 +174,12 @@ func (r *Relay) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Ready returns nil if the start checks of [Relay.Run] pass and the database responds as a
-// primary. Use it to serve a readiness probe. The broker does not count, because events
-// are written without it.
+// Ready returns nil if the startup checks of [Relay.Run] pass and the database responds as a
+// primary. Use it to serve a readiness probe. Ready does not check the broker, because events can
+// be written while the broker is unavailable.
 //
-// Once the checks have passed, a call costs one read. It needs no Run, and is safe for concurrent use.
+// Once the checks have passed, a call costs one read. It works without Run, and is safe for
+// concurrent use.
 func (r *Relay) Ready(ctx context.Context) error {
 	if err := r.inner.Ready(ctx); err != nil {
 		return fmt.Errorf("check the relay of schema %q: %w", r.cfg.Schema, err)

@@ -15,11 +15,12 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Writer is for events that need another schema, a codec or [Writer.AfterCommit]. Otherwise call
-// [Write]. A Writer writes to the outbox of one schema. It is safe for concurrent use.
+// Writer writes events to the outbox of one schema. Use it if you need another schema, a codec or
+// [Writer.AfterCommit], and otherwise call [Write]. It is safe for concurrent use.
 //
-// The zero value, which [Write] uses, writes to [schema.Default]. It refuses the context of a handler whose
-// consumer or API has another schema. Such a handler names its outbox with [NewWriter].
+// The zero value, which [Write] uses, writes to [schema.Default]. It rejects the context of a
+// handler whose consumer or API has another schema. Such a handler must select its outbox with
+// [NewWriter].
 //
 // # Waking relays
 //
@@ -88,25 +89,22 @@ func (w Writer) queries() *writerQueries {
 	return defaultWriterQueries
 }
 
-// Write writes events in tx, to the outbox of the default schema. A [Relay]
-// publishes them after tx has committed. [Writer.Write] has the order and the
-// errors.
+// Write writes events in tx, to the outbox of the default schema. A [Relay] publishes them after tx
+// has committed. [Writer.Write] describes the ordering guarantee and the errors.
 func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	return Writer{}.Write(ctx, tx, events...)
 }
 
-// WriteSQL replaces [Write] if your transaction is one of database/sql, see [Writer.WriteSQL].
+// WriteSQL is like [Write], but takes a database/sql transaction. See [Writer.WriteSQL].
 func WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error {
 	return Writer{}.WriteSQL(ctx, tx, events...)
 }
 
-// Write writes events in tx, in one round trip. They are published only after
-// tx commits. Events of one aggregate are published in the order written,
-// provided that its writers exclude each other before calling Write (see
-// [Lock]).
+// Write writes events in tx, in one round trip. They are published only after tx commits. Events
+// for one aggregate are published in the order written, provided that each writer locks the
+// aggregate before calling Write, for example by updating its row (see [Lock]).
 //
-// An event that could never be published is refused with [ErrBadEvent] before
-// anything is sent.
+// An event that could never be published is rejected with [ErrBadEvent] before anything is sent.
 //
 // Write fails if the outbox still holds an event with the same [Event.ID].
 func (w Writer) Write(ctx context.Context, tx pgx.Tx, events ...Event) error {

@@ -27,45 +27,53 @@ const defaultStep = "call"
 //
 // # The result
 //
-// Give R only the fields that you need. The ledger stores R as JSON, and not the response, which may hold a
-// secret. If a retry finds that stored result, Then gets it without a second call. Use struct{} if you need
-// no result, and []byte to keep a response unchanged. A field with the tag json:"-" is not stored, and is zero in Then.
+// Give R only the fields that you need. The call ledger stores R as JSON instead of the whole
+// response, which might contain a secret. If a retry finds that stored result, Then receives it
+// without a second call. Use struct{} if you do not need a result, and []byte to keep the response
+// unchanged. A field with the tag json:"-" is not stored, and is zero in Then.
 //
-// A response must fit R by the rules of [handler.JSON], and have a key for at least one field of a struct. A
-// nested struct that is null or empty, as in {"data":null}, does not count unless its field is a pointer. The
-// package documentation says what happens to a response that does not fit.
+// A response must match R according to the rules of [handler.JSON], and have a key for at least one
+// field of a struct. A nested struct that is null or empty, as in {"data":null}, does not count
+// unless its field is a pointer. The package documentation explains what happens to a response that
+// does not match.
 //
-// The other fields stay zero if their keys are missing. So if the provider can report an error with a 200, give R
-// a method Validate() error that requires a success, such as an id. A result that it refuses does not fit.
+// The other fields stay zero if their keys are missing. So if the provider can report an error with
+// a 200, give R a method Validate() error that requires a success, such as an id. A result that
+// fails validation is treated as a response that does not match R.
 type Call[T, R any] struct {
-	// If reports whether the call is still needed, for example because the invoice is unpaid. It is optional,
-	// and must have no effect. If it returns false, neither the call nor Then runs. It must then stay false.
+	// If reports whether the call is still needed, for example because the invoice is unpaid. It is
+	// optional, and must have no side effects. If it returns false, neither the call nor Then runs.
+	// Once it has returned false for a message, it must keep returning false.
 	//
-	// Once a request may have taken effect, the call is finished and Then gets its result. So after a 503, a
-	// customer who has paid meanwhile is still charged. Then must look again, and undo a call that it no
-	// longer needs. WasItDone makes that case rarer.
+	// Once a request may have taken effect, Semel completes the call, and passes its result to
+	// Then. So after a 503, a customer who has paid in the meantime is still charged. Then must
+	// check again, and undo a call that is no longer needed. Setting WasItDone makes this case
+	// rarer.
 	If func(ctx context.Context, value T) (needed bool, err error)
 
 	// Request builds the HTTP request. It must depend only on value, so that a repeat is the same request.
 	// It must not be a GET or a HEAD: use a [Read] to fetch something.
 	Request func(value T) Request
 
-	// RequestWithKey replaces Request for a provider that takes the idempotency key in the body or the
-	// path. Set KeyInBody in the options too. A request that does not contain its key is then not sent.
+	// RequestWithKey is used instead of Request for a provider that takes the idempotency key in
+	// the body or the path. Set KeyInBody in the options too. A request that does not contain its
+	// key is then not sent.
 	RequestWithKey func(key string, value T) Request
 
-	// Send replaces Request for an SDK, or for another protocol such as SMTP. Give an SDK the result of
-	// [Provider.SDKClient], and pass ctx and key on to it.
+	// Send is used instead of Request for an SDK, or for another protocol such as SMTP. Give an SDK
+	// the result of [Provider.SDKClient], and pass ctx and key on to it.
 	//
-	// Its error tells the ledger what has happened, as that of a [calls.Func] does. Mark it with
-	// [handler.Permanent] if the provider has refused the request and done nothing, and with [calls.NotSent]
-	// if the request has not reached the provider. After any other error, the outcome is unknown.
-	// Return a decline as a result.
+	// Its error tells Semel what has happened at the provider, in the same way as the error from a
+	// [calls.Func]. Mark it with [handler.Permanent] if the provider has rejected the request and
+	// done nothing, and with [calls.NotSent] if the request has not reached the provider. After any
+	// other error, the outcome is unknown. Return a decline, such as a declined card, as a result
+	// and not as an error.
 	Send func(ctx context.Context, key string, value T) (R, error)
 
-	// Declines lists the HTTP statuses that are ordinary results, such as 402 for a declined card. R then
-	// needs a method Declined() bool. Such a response reaches Then only if its body fits R and Declined returns
-	// true. Otherwise it is a refusal, and the message becomes a dead letter.
+	// Declines lists the HTTP statuses that are ordinary results, such as 402 for a declined card.
+	// R then needs a method Declined() bool. Such a response reaches Then only if its body matches
+	// R and Declined returns true. Otherwise it counts as a rejection, and the message becomes a
+	// dead letter.
 	//
 	// If an earlier request has an unknown outcome, only a 402 can be a decline. Another status, such as 422,
 	// may mean that the earlier request has succeeded and used the key. WasItDone or an operator then decides.
@@ -75,16 +83,17 @@ type Call[T, R any] struct {
 	// optional: without it, such a call needs an operator. Look the call up with [Get] or an SDK. Return the
 	// result with [calls.Yes], and [calls.No] only if the call was not done and never will be.
 	//
-	// If the outcome is unknown and If has become false, the ledger also asks WasItDone before a repeat,
-	// once call.Deadline has passed. After No, the call is left out. After [calls.Unclear] or an error, it
-	// is repeated under its idempotency key.
+	// If the outcome is unknown and If has become false, Semel also calls WasItDone before a
+	// repeat, once call.Deadline has passed. If the answer is No, the call is skipped. After
+	// [calls.Unclear] or an error, the call is repeated with the same idempotency key.
 	WasItDone func(ctx context.Context, call calls.Call, value T) (R, calls.Answer, error)
 
-	// Then records the result in the message's transaction. It is optional. If it fails, the next attempt
-	// gets the stored result. It has the rules of a [handler.Func].
+	// Then records the result in the message's transaction. It is optional. If it fails, the next
+	// attempt gets the stored result. The rules for a [handler.Func] apply to it.
 	//
-	// Book the amount of the result, if it has one. If an operator edits a dead letter after its call, Then gets
-	// the new value with the result of the old one.
+	// If the result contains an amount, record that amount and not the one in the message. If an
+	// operator edits a dead letter after its call was made, Then receives the edited value together
+	// with the result for the original value.
 	Then func(ctx context.Context, tx pgx.Tx, value T, result R, msg *handler.Message) error
 
 	// Options, if set, changes a copy of [Config.Calls] for this call. It runs once, in At:
@@ -92,16 +101,16 @@ type Call[T, R any] struct {
 	//	Options: func(o *calls.Options) { o.KeyTTL = 3 * time.Hour },
 	Options func(o *calls.Options)
 
-	// Step names the call in the ledger, and is part of its idempotency key. Defaults to "call". Set it if
-	// this Call replaces a [calls.Step], to the name of that step. Never change it afterwards: under a new
-	// name, a message that is retried makes its call again.
+	// Step is the name of the call in the call ledger, and is part of its idempotency key. Defaults
+	// to "call". Set it if this Call replaces a [calls.Step], to the name of that step. Never
+	// change it afterwards: under a new name, a message that is retried makes its call again.
 	Step string
 }
 
 // At returns the handler that makes the call at p. It does no I/O.
 //
-// It panics if c is incomplete, if its options are invalid or do not fit p, or if R cannot be stored as
-// JSON, for example because it has an unexported field.
+// It panics if c is incomplete, if its options are invalid or are incompatible with p, or if R
+// cannot be stored as JSON, for example because it has an unexported field.
 func (c Call[T, R]) At(p *Provider) Handler[T] {
 	bound, err := c.bind(p)
 	if err != nil {

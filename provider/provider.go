@@ -119,8 +119,8 @@ func (p *Provider) SDKClient() *http.Client {
 //
 //	inbox.Config{Gates: []*breaker.Breaker{psp.Breaker()}}
 //
-// A consumer of jobs needs no gate. Do not call the breaker's Do in [Call.Send], because the provider
-// already counts each call.
+// A consumer of jobs does not need Gates. Do not call the breaker's Do in [Call.Send], because the
+// provider already counts each call.
 //
 // It panics if Transport.Name in the provider's [Config] gives each account its own breaker.
 func (p *Provider) Breaker() *breaker.Breaker {

@@ -24,18 +24,21 @@ var errWriteInRead = errors.New("a read is repeated in each attempt, so it must 
 //
 // # Two reads of one resource
 //
-// Two messages can fetch the same resource at once, and the one with the older state can commit last. To prevent
-// that, give both messages one key, and their consumer the ordering inbox.ViaInbox. Or let Then keep a row
-// whose version at the provider is newer.
+// Two messages can fetch the same resource at once, and the one with the older state can commit
+// last. To prevent that, give both messages the same key, and their consumer the ordering
+// inbox.ViaInbox. Alternatively, let Then leave a row unchanged if it already has a newer version
+// from the provider.
 type Read[T, R any] struct {
-	// Request builds the HTTP request, which has the rules of [Get].
+	// Request builds the HTTP request, which must follow the rules described for [Get].
 	Request func(value T) Request
 
-	// Fetch replaces Request for an SDK, for another protocol, or for several requests with [Get]. It must
-	// have no effect. Return an error that wraps [ErrNotFound] only if the resource itself is missing.
+	// Fetch is used instead of Request for an SDK, for another protocol, or for several requests
+	// with [Get]. It must have no side effects. Return an error that wraps [ErrNotFound] only if
+	// the resource itself is missing.
 	Fetch func(ctx context.Context, value T) (R, error)
 
-	// Then records the result in the message's transaction. It has the rules of a [handler.Func].
+	// Then records the result in the message's transaction. The rules for a [handler.Func] apply to
+	// it.
 	Then func(ctx context.Context, tx pgx.Tx, value T, result R, msg *handler.Message) error
 
 	// NotFound runs instead of Then if the resource does not exist: see [ErrNotFound]. If the resource may
@@ -105,11 +108,13 @@ func (r Read[T, R]) runFetch(ctx context.Context, p *Provider, value T) (result 
 // Get fetches a resource from p and decodes it, for example in [Call.WasItDone] or [Read.Fetch]. It uses the
 // provider's circuit breaker, rate and login. Do not call it while you hold a transaction.
 //
-// The request must be a GET, unless Transport.HasEffect in the provider's [Config] returns false for it. The
-// response must be a 2xx that fits R, as that of a [Call] must. After a 404, the error wraps [ErrNotFound].
-// Return other errors as they are, so that the message is retried or waits as it should.
+// The request must be a GET, unless Transport.HasEffect in the provider's [Config] returns false
+// for it. The response must be a 2xx that matches R, as for a [Call]. After a 404, the error wraps
+// [ErrNotFound]. Return other errors as they are, so that the message is retried or waits as it
+// should.
 //
-// Get fails in [Call.Send], because the ledger would store its result, and a retry would not see the current state.
+// Get fails in [Call.Send], because the call ledger would store its result, and a retry would not
+// see the current state.
 func Get[R any](ctx context.Context, p *Provider, r Request) (result R, err error) {
 	results, err := newResultType[R]()
 	switch {

@@ -29,8 +29,9 @@ type Request struct {
 	//
 	//	provider.Request{Path: "/customers/{id}/charges?status={status}", Params: []string{id, "open"}}
 	//
-	// The request is invalid if Path has a "#", a space or a character outside ASCII. So it is if the part
-	// before the "?" has "//", or a segment "." or "..". If Path is empty, the request goes to the URL itself.
+	// The request is invalid if Path has a "#", a space or a character outside ASCII. It is also
+	// invalid if the part before the "?" has "//", or a segment "." or "..". If Path is empty, the
+	// request goes to the URL itself.
 	Path string
 
 	// Params holds the values for the braces in Path, in their order. Each is escaped, so it may be a
@@ -41,9 +42,9 @@ type Request struct {
 	// application/json. Accept-Encoding is ignored, because the client handles compression itself.
 	Header http.Header
 
-	// Body is encoded as JSON, with three exceptions. If it is nil, the request has no body. A [url.Values]
-	// is sent as a form. A []byte or a [json.RawMessage] is sent unchanged; if that is no JSON, set
-	// Content-Type in Header.
+	// Body is encoded as JSON, with three exceptions. If it is nil, the request has no body. A
+	// [url.Values] is sent as a form. A []byte or a [json.RawMessage] is sent unchanged; if that is
+	// not JSON, set Content-Type in Header.
 	Body any
 }
 

@@ -38,10 +38,11 @@ const (
 // cleanupTimeout limits a rollback, which also runs after the caller's context has ended.
 const cleanupTimeout = 5 * time.Second
 
-// Up is for a Go program that has no semel.Service, whose Config.Migrate would call it. It applies
-// the missing migrations up to target, or all if target is 0, and returns them. Each runs in its
-// own transaction. Up creates the schema if necessary. It refuses that if the role has the schema's
-// name and its search_path begins with "$user", because the role's own tables would then be created there.
+// Up applies the missing migrations up to target, or all of them if target is 0, and returns them.
+// With a semel.Service, you can set Config.Migrate instead. Each migration runs in its own
+// transaction. Up creates the schema if necessary. It refuses to create the schema if the role has
+// the same name and its search_path begins with "$user", because the role's own tables would then
+// be created there.
 //
 // While a migration waits for the lock of a table, the table's other users wait too. So it steps back after
 // 100 ms, and tries again with waits that grow to 4 seconds. After a minute it is rolled back, and the error

@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// Print is for a DBA who reviews and runs each change of a schema. It writes the SQL that migrates
-// a schema up or down between two versions. For a new schema, from is 0 and to is [Version]. Each
-// migration is one transaction and includes the bookkeeping that [Check] reads. It waits for each
-// lock at most 4 seconds, or for the session's lock_timeout, and unlike [Up] it does not try again. It
-// refuses to run after an earlier migration of the script has failed. For goose or golang-migrate, use [Tool.Print].
+// Print writes the SQL that migrates a schema up or down between two versions. Use it if a database
+// administrator reviews and runs each schema change. For a new schema, from is 0 and to is
+// [Version]. Each migration is one transaction and includes the bookkeeping that [Check] reads. It
+// waits for each lock at most 4 seconds, or for the session's lock_timeout, and unlike [Up] it does
+// not try again. It refuses to run after an earlier migration of the script has failed. For goose
+// or golang-migrate, use [Tool.Print].
 //
 // The script does not skip applied migrations. If it fails halfway, read the version from
 // "semel migrate status", and print the rest from there, with the command's flag -from.

@@ -9,8 +9,8 @@ import (
 	"testing/fstest"
 )
 
-// Tool is for a team whose own migration tool applies every change of a schema. It names that tool,
-// for which this package writes files.
+// Tool identifies a migration tool for which this package can write migration files. Use it if your
+// team applies every schema change with its own migration tool.
 //
 // The files behave as [Up] and [Down] do. Each migration has its own transaction,
 // takes the same lock, and records its version for [Check]. It does nothing if its

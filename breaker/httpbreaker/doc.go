@@ -38,10 +38,10 @@
 // has been read or closed. A request that the caller cancels is not counted at all.
 //
 // Many providers store their first response for an idempotency key, and send it again whenever the
-// request is repeated. Such a stored reply has the header "Idempotent-Replayed: true". It concerns
-// only one key, so it does not count as a failure of the host. Some providers store a 500 without
-// adding that header. So when the call ledger of package dedup/calls repeats a request, a closed
-// breaker does not count a 500 either.
+// request is repeated. Semel recognises such a stored reply by the header "Idempotent-Replayed:
+// true". The reply concerns only one key, so it does not count as a failure of the host. Some
+// providers store a 500 without adding that header. So when the call ledger of package dedup/calls
+// repeats a request, a closed breaker does not count a 500 either.
 //
 // If a failure has a Retry-After header, an open breaker postpones its next half-open probe, which
 // is the request that tests whether the host has recovered. The header can contain a number of

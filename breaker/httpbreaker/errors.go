@@ -39,10 +39,10 @@ type StatusError struct {
 	Target
 	StatusCode int
 
-	// Body holds the first 4 KB of the response, which often give the reason.
-	// The error text omits it, because it may echo the request. Add it yourself
-	// if the provider's responses are safe to log. It lacks the token of
-	// [Config.Login], and is empty for an OAuth login by client credentials.
+	// Body holds the first 4 KB of the response, which often give the reason. The error text omits
+	// it, because it may echo the request. Add it yourself if the provider's responses are safe to
+	// log. The token from [Config.Login] is removed from it, and it is empty for an OAuth login by
+	// client credentials.
 	Body []byte
 
 	isStoredReply bool

@@ -9,13 +9,15 @@ import "net/http"
 //   - a 5xx, also as a stored reply;
 //   - a 401 or 403.
 //
-// Return the SDK's error, and the inbox and the ledger act on it as on the error of Check. The beginning
-// of the response is in [StatusError.Body].
+// Return the SDK's error from your function. The inbox and the call ledger then treat it like an
+// error from Check. The beginning of the response is in [StatusError.Body].
 //
-// The SDK gets every other response, such as a 402, 404 or 409, and makes its own error of it. Mark
-// a refusal with handler.Permanent, or its outcome counts as unknown.
+// The SDK receives every other response, such as a 402, 404 or 409, and creates its own error for
+// it. If that error is a rejection, mark it with handler.Permanent. Otherwise the outcome of the
+// call counts as unknown.
 //
-// Turn off the SDK's retries. It takes these errors for network failures, and would repeat even a 401.
+// Turn off the SDK's retries. The SDK would mistake these errors for network failures, and would
+// repeat even a 401.
 func (t *Transport) SDKClient() *http.Client {
 	client := t.Client()
 	client.Transport = checkingTransport{t}

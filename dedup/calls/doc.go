@@ -95,9 +95,9 @@
 //     resolve".
 //
 // The rejection of a repeated request proves nothing about the earlier request, which may have
-// succeeded. So if the provider responds to the repeat with a redirect, a rejection or a stored
-// error, Semel asks the provider or an operator whether the call was done. Semel also asks the
-// provider if the repeat receives a 409.
+// succeeded. So if the provider rejects the repeat, Semel asks the provider or an operator whether
+// the call was done. It does the same after a redirect or a stored error, even on the first
+// attempt. Semel also asks the provider if the repeat receives a 409.
 //
 // Before Semel asks, it waits until the timeout of the last attempt and [Config.Grace] have passed.
 // This wait does not count as an attempt of the message.

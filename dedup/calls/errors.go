@@ -3,10 +3,9 @@ package calls
 import "errors"
 
 var (
-	// ErrSettled is returned by [Ledger.Do] when another process or an operator
-	// has settled the message and the call has no result. It is marked by
-	// [handler.InFlight], so the inbox tries again and finds the message's
-	// outcome.
+	// ErrSettled is returned by [Ledger.Do] when another process or an operator has already
+	// committed an outcome for the message, and the call has no result. It is marked by
+	// [handler.InFlight], so the inbox tries again and finds the message's outcome.
 	ErrSettled = errors.New("call not made: another process or an operator has already finished this message")
 
 	// ErrInProgress is returned by [Ledger.Do] while another worker holds the lease,
@@ -28,13 +27,13 @@ var (
 	ErrTimeout = errors.New("the call timed out")
 )
 
-// NotSent is for a protocol such as SMTP, because package httpbreaker marks its own errors. It
-// marks err as the error of a request that has certainly not reached the provider, such as a
-// refused connection. The ledger then repeats the call, also without idempotency keys. NotSent(nil)
-// is nil.
+// NotSent marks err as the error of a request that has certainly not reached the provider, such as
+// a refused connection. Semel then repeats the call, even if the provider does not support
+// idempotency keys. You need it only for protocols such as SMTP, because package httpbreaker marks
+// its own errors. NotSent(nil) is nil.
 //
-// Use it only for an error from before the work was sent. An earlier request of the same call still
-// counts, if the ledger has seen it.
+// Use it only for an error that occurred before the request was sent. An earlier request of the
+// same call still counts, if the call ledger has seen it.
 func NotSent(err error) error {
 	if err == nil {
 		return nil

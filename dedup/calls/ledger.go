@@ -91,7 +91,8 @@ func (c Config) validate() error {
 	return errors.Join(errs...)
 }
 
-// Ledger makes external calls take effect once. It is safe for concurrent use.
+// Ledger is the call ledger. It records external calls and their results in the database, so that
+// each call takes effect only once. It is safe for concurrent use.
 type Ledger struct {
 	pool    *primary.Pool
 	barrier *durable.Barrier // waits until a synchronous standby has the ledger's commits
@@ -114,8 +115,8 @@ type Ledger struct {
 	starts *semaphore.Weighted
 }
 
-// New returns a ledger that uses pool, or an error if pool is nil or cfg is
-// invalid. It does no I/O. The caller closes the pool.
+// New returns a call ledger that uses pool, or an error if pool is nil or cfg is invalid. It does
+// no I/O. The caller closes the pool.
 func New(pool *pgxpool.Pool, cfg Config) (*Ledger, error) {
 	namesNoSchema := cfg.Schema == ""
 	cfg = cfg.withDefaults()

@@ -23,9 +23,8 @@ const (
 // NoKeys is the [Options.KeyTTL] of a provider that has no idempotency keys.
 const NoKeys time.Duration = -1
 
-// Func makes the call, with key as its idempotency key. The ledger stores
-// result and distinguishes nil from empty. The package documentation explains
-// how errors are interpreted.
+// Func makes the call, with key as its idempotency key. The call ledger stores result and
+// distinguishes nil from empty. The package documentation explains how errors are interpreted.
 //
 // A Func must send nothing after ctx ends.
 type Func func(ctx context.Context, key string) (result []byte, err error)

@@ -18,7 +18,8 @@ import (
 // type idempotency_error reports a used key. Send the key as Idempotency-Key.
 //
 // Stripe responds to a used key with 400, or 409 while in progress. It marks stored replies, also a
-// 500. Its rate limiters refuse a request before it runs, so [Options.RateLimitMeansNotDone] is set.
+// 500. Its rate limiters reject a request before it runs, so [Options.RateLimitMeansNotDone] is
+// set.
 //
 // Source: https://docs.stripe.com/error-low-level, 2026-12-25.
 func Stripe() Options {

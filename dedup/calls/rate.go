@@ -29,13 +29,14 @@ const (
 	maxExtra = time.Second
 )
 
-// Rate returns a value for httpbreaker.Config.MaxRate: at most n requests of each host or account begin in any
-// period per, in all processes that share the ledger's database and schema. It does no I/O, and panics unless
-// n and per are positive.
+// Rate returns a value for httpbreaker.Config.MaxRate: at most n requests of each host or account
+// begin in any period per, in all processes that share the call ledger's database and schema. It
+// does no I/O, and panics unless n and per are positive.
 //
-// The requests are evenly spaced, so idle time earns no burst, and the rate is no daily quota. To allow for
-// delays on the way, n requests take 5% longer than per, and at least 100 ms longer. Each request books its turn
-// in the database, and is not sent while the database is unavailable.
+// The requests are evenly spaced, so a pause does not allow a later burst, and the rate cannot
+// serve as a daily quota. To allow for delays on the way, n requests take 5% longer than per, and
+// at least 100 ms longer. Each request reserves its time slot in the database, and is not sent
+// while the database is unavailable.
 func (l *Ledger) Rate(n int, per time.Duration) breaker.Rate {
 	if n <= 0 || per <= 0 {
 		panic(fmt.Sprintf("calls: Rate of %d requests in %s: both must be positive", n, per))

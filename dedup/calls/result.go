@@ -16,10 +16,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
-// Result is for a call from the inbox's Config.Prepare; [handler.Prepared] passes the result to its
-// handler itself. Result returns the result that [Ledger.Do] stored for a step. Call it from the
-// handler, with the handler's transaction. The error wraps [ErrNotDone] if the call does not exist
-// or is not done.
+// Result returns the result that [Ledger.Do] stored for a step. Use it if you make the call in
+// inbox.Config.Prepare. You do not need it with [handler.Prepared], which passes the result to its
+// handler. Call Result from the handler, with the handler's transaction. The error wraps
+// [ErrNotDone] if the call does not exist or is not done.
 func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, step string) ([]byte, error) {
 	cause := handler.CauseFrom(ctx)
 	if cause == nil || cause.Consumer == "" {

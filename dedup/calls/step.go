@@ -15,9 +15,10 @@ import (
 // name, a message that is retried makes the call again. The function is safe for
 // concurrent use if send is.
 //
-// It panics if l or send is nil, or if [Ledger.Check] refuses name or o.
+// It panics if l or send is nil, or if [Ledger.Check] rejects name or o.
 //
-// A duplicate makes no call. Neither does a message while it waits for an earlier message of its key.
+// No call is made for a duplicate, or for a message that is still waiting for an earlier message
+// with the same key.
 //
 // To use database/sql or GORM in the handler, put that code in a function f that takes a *sql.Tx, and let
 // the handler return sqltx.Func(f)(ctx, tx, msg).

@@ -17,17 +17,19 @@ type Optional struct {
 	// Called reports that the call was made. Otherwise it has certainly had no effect.
 	Called bool
 
-	// Result is the result of the call, or nil if it was left out.
+	// Result is the result of the call, or nil if the call was skipped.
 	Result []byte
 }
 
-// StepIf is [Step] for a call that can become unnecessary, as when its order is cancelled. needed runs before
-// each attempt, within [Options.Timeout]. If it returns false, the call is left out. It must have no effect.
-// Once it has returned false it must stay false, or a duplicate of the message could still make the call.
+// StepIf is like [Step], but for a call that can become unnecessary, for example because its order
+// is cancelled. needed runs before each attempt, within [Options.Timeout]. If it returns false, the
+// call is skipped. The function must have no side effects. Once it has returned false, it must keep
+// returning false, or a duplicate of the message could still make the call.
 //
-// Once a request may have taken effect, the ledger finishes the call without asking needed. So after a 503, a
-// cancelled order can still be charged. An order can also be cancelled just after needed has run. If
-// [Optional.Called] is true, the handler must therefore look again, and undo a call that it no longer needs.
+// Once a request may have taken effect, Semel completes the call without running needed. So after a
+// 503, a cancelled order can still be charged. An order can also be cancelled just after needed has
+// run. If [Optional.Called] is true, the handler must therefore check again, and undo a call that
+// it no longer needs.
 //
 // It panics if needed is nil, and where Step does.
 func StepIf[T any](

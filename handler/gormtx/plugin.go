@@ -30,8 +30,9 @@ type Plugin struct {
 	zone txscope.ZoneFunc
 }
 
-// Install adds callbacks to db and all its sessions. Call it at the start, before another goroutine uses
-// db, because GORM does not lock its callbacks. It needs no connection, and a second call adds nothing.
+// Install adds callbacks to db and all its sessions. Call it at startup, before another goroutine
+// uses db, because GORM does not lock its callbacks. It needs no connection, and a second call adds
+// nothing.
 //
 // The callbacks refuse a statement that has the context of a running handler but does not come from [From]
 // or [Run], as with db.WithContext(ctx). Its writes would survive a rollback, and repeat after a retry.

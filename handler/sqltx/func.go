@@ -18,9 +18,9 @@ var ErrEngineOwnsTx = errors.New("do not call or defer Commit or Rollback: Semel
 
 var errStillInUse = errors.New("a goroutine still used the transaction when the handler returned: wait for it in the handler")
 
-// Func is for a payload that is not JSON, or for code inside another handler. Otherwise use [JSON].
-// Func returns a handler that passes its transaction to h as a *sql.Tx. The rules of [handler.Func]
-// apply. It is safe for concurrent use if h is.
+// Func returns a handler that passes its transaction to h as a *sql.Tx. Use it if the payload is
+// not JSON, or inside another handler. Otherwise use [JSON]. The rules of [handler.Func] apply. It
+// is safe for concurrent use if h is.
 //
 // When h returns, its open rows are closed. Later statements on tx fail with
 // [sql.ErrTxDone], even while the transaction continues for a batch. If a statement
@@ -36,8 +36,8 @@ func Func(h func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error) h
 	}
 }
 
-// JSON replaces [handler.JSON] if your code uses database/sql. It decodes the payload in the same
-// way, and passes the transaction as [Func] does.
+// JSON is like [handler.JSON], but for code that uses database/sql. It decodes the payload in the
+// same way, and passes the transaction as [Func] does.
 //
 // It panics if h is nil, or if the fields of the struct T are all unexported.
 func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.Message) error) handler.Func {

@@ -20,18 +20,21 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Advance lets the time d pass for jobs and other timers, and runs those that become due, in the order of their
-// due times. That includes the jobs that they add. At each of those times it does what [Drain] does, so a failed
-// job is retried at once. With a d of 0, it runs only the jobs that are due now.
+// Advance simulates the passing of the duration d for jobs and other timers, and runs those that
+// become due, in the order of their due times. That includes any jobs that they add. At each due
+// time it does what [Drain] does, so a failed job is retried immediately. If d is 0, it runs only
+// the jobs that are due now.
 //
 // Pass all consumers of your service. The test fails with t.Fatalf in the cases that Drain lists, and in these:
 //
 //   - A job is due for a consumer that was not given, in any schema.
 //   - A message becomes a dead letter, and the test has not called [ExpectDeadLetter] for it.
 //
-// Advance changes no clock. It moves the due times of the timers in db, so time.Now and SQL's now() stay in the
-// present, and a later At counts from there. It starts no run of a Schedule, and no id's retention ends. Real
-// time passes too, so to show that a job is not yet due, stop a minute or more before its time.
+// Advance does not change any clock. It moves the due times of the timers in db, so time.Now and
+// SQL's now() still return the real time, and a time that you later pass to At is relative to the
+// real time. Advance does not start the runs of a Schedule, and does not make processed ids expire.
+// Real time also passes during the test, so to show that a job is not yet due, stop at least a
+// minute before its due time.
 func Advance(t testing.TB, db *DB, d time.Duration, consumers ...semel.Consumer) {
 	t.Helper()
 	if err := advance(t, db, d, consumers); err != nil {

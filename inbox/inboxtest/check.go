@@ -25,8 +25,9 @@ const scenarioTimeout = 2 * time.Minute
 //   - Messages of different keys share a transaction. This applies to a [handler.Batch] and a
 //     [handler.Queued], unless [Config] sets MaxBatch to 1, and to any handler if it sets a higher one.
 //
-// With [inbox.Config.Serial], it skips the scenarios with another order, concurrency or a batch, and logs that.
-// To learn whether Serial must stay, check without it. A pass covers only the given messages.
+// With [inbox.Config.Serial], it skips the scenarios with another order, concurrency or a batch,
+// and logs that. To find out whether you still need Serial, run the check without it. A successful
+// check covers only the given messages.
 //
 // It reports the first mistake with t.Errorf. The options must include messages
 // and an [Effect].

@@ -3,7 +3,8 @@
 // These functions run your handlers, after which your test can inspect its tables:
 //
 //   - [Deliver] passes one message to a consumer.
-//   - [Drain] runs the jobs that the message has caused.
+//   - [Drain] runs the stored messages and the jobs that are due, such as those that the message
+//     has added.
 //   - [Advance] simulates the passing of time, such as three days, and runs the jobs that become
 //     due.
 //   - [Fire] handles a single inbox.Timer without waiting until it is due.

@@ -16,13 +16,14 @@ import (
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
-// Fire lets h handle a timer of the consumer now, and returns after the commit. id is the timer's id or its
-// name. Fire changes the rows of db. Meanwhile h also gets the consumer's other messages that are ready.
+// Fire makes h handle one of the consumer's timers immediately, and returns after the commit. id is
+// the timer's id or its name. Fire changes the rows of db. While Fire is running, h also receives
+// any of the consumer's other messages that are ready.
 //
-// The test fails with t.Fatalf if there is no such timer, as after a cancel. It also fails if the first
-// attempt fails, or if a failed message blocks the timer's key. Of the options only [Config] applies,
-// without its retry schedule. If the test runs a worker of its own, move the timer to
-// the present with [inbox.Timers.Set] instead.
+// The test fails with t.Fatalf if there is no such timer, for example because it was cancelled. It
+// also fails if the first attempt fails, or if a failed message blocks the timer's key. The only
+// option that applies is [Config], and its retry settings are ignored. If the test runs a worker of
+// its own, move the timer to the present with [inbox.Timers.Set] instead.
 func Fire(t testing.TB, db *DB, consumer, id string, h handler.Func, options ...Option) {
 	t.Helper()
 	var s settings

@@ -28,13 +28,15 @@ const (
 	maxRetries = 5
 )
 
-// Deliver gives one message to a consumer, as its source or a webhook would, and returns the outcome. The message
-// runs in a real inbox, with its [handler.Prepared] steps, and changes the rows of db. The consumer's source is
-// not started, but decides its default ordering.
+// Deliver passes one message to a consumer, as its source or a webhook would, and returns the
+// outcome. The message runs in a real inbox, including any [handler.Prepared] steps, and changes
+// the rows of db. The consumer's source is not started, but it still determines the default
+// ordering.
 //
-// value becomes a message as in [Messages]. Without an id it gets a new one, so give it an id to test a duplicate.
-// The message has one attempt. If that fails, the outcome is [handler.Stored] or [handler.Dead], and the test's log
-// has the error. [Drain] runs a stored message again.
+// value is converted to a message as described for [Messages]. A message without an id receives a
+// new one, so set the id to test a duplicate. The message is attempted once. If that attempt fails,
+// the outcome is [handler.Stored] or [handler.Dead], and the error appears in the test's log.
+// [Drain] runs a stored message again.
 //
 // The test fails with t.Fatalf if the consumer is invalid, or if the message gets no outcome.
 func Deliver[T any](t testing.TB, db *DB, consumer semel.Consumer, value T) handler.Outcome {
@@ -64,14 +66,17 @@ func deliver[T any](ctx context.Context, t testing.TB, db *DB, consumer semel.Co
 	return c.inbox.Process(ctx, msg)
 }
 
-// Drain runs the stored messages and the due timers of the consumers, and the jobs that those set, until nothing
-// is left. It changes the rows of db. Events stay in the view semel.events, because no relay runs.
+// Drain runs the consumers' stored messages and the jobs and timers that are due, including any due
+// jobs that they add in turn. It returns when none of them can run any more. Drain changes the rows
+// of db. No relay is running, so events remain unpublished, and you can read them in the view
+// semel.events.
 //
-// A message that waits for a retry runs at once, after all others. A timer that is not due stays: see [Advance]. So does
-// a dead letter, with the messages that it blocks. The view semel.dead lists those letters.
+// A message that is waiting for a retry runs after all other messages, without its backoff delay.
+// Drain does not run timers that are not yet due (see [Advance]), dead letters, or the messages
+// that a dead letter blocks. The view semel.dead lists the dead letters.
 //
-// The test fails with t.Fatalf if a message still fails after 5 retries, or if jobs have set each other 100 times
-// in a row, as a job does that sets itself for ever.
+// The test fails with t.Fatalf if a message still fails after 5 retries, or if jobs keep adding
+// further jobs for 100 rounds, as happens with a job that always adds itself again.
 func Drain(t testing.TB, db *DB, consumers ...semel.Consumer) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), scenarioTimeout)

@@ -156,11 +156,11 @@ type ErasedRows struct {
 // and of docs/guides/debezium.md include only inserts.
 //
 // Erase reads every row once, in short transactions and bounded memory. It is safe beside running
-// consumers and relays, but may miss rows that they write meanwhile. It can be cancelled and repeated.
-// Consumers and relays keep their recent activity in memory, and it can name the person. With Apply,
-// Erase waits until they have written that activity, usually 13 seconds and at most 35.
-// Give ctx enough time for that.
-// The audit gets a decision at its start and one with the counts at its end, without keys or texts.
+// consumers and relays, but may miss rows that they write meanwhile. It can be cancelled and
+// repeated. Consumers and relays keep their recent activity in memory, and it can name the person.
+// With Apply, Erase waits until they have written that activity, usually 13 seconds and at most 35.
+// Give ctx enough time for that. Erase writes one decision to the audit log when it starts, and one
+// with the counts when it finishes. Neither contains keys or texts.
 //
 // The error wraps [ErrInvalid] for an unusable e, and schema.ErrForbidden if the role lacks a privilege
 // of the tables' owner. With any other error, the result counts the work done so far.

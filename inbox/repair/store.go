@@ -24,9 +24,9 @@ type DB interface {
 // NewStore returns the store of the named schema. An empty name means the default schema.
 func NewStore(schemaName string) Store { return Store{schema: schemaName} }
 
-// WithCodec returns a copy of the store with which [Store.Erase] decodes all encoded columns. So the codec should
-// have every encryption key that the consumers, outbox writers, ledgers of calls and idempotent APIs use.
-// Replay and Discard need no codec.
+// WithCodec returns a copy of the store with which [Store.Erase] decodes all encoded columns. So
+// the codec should have every encryption key that the consumers, outbox writers, call ledgers and
+// idempotent APIs use. Replay and Discard need no codec.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s

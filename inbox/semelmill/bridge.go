@@ -178,9 +178,10 @@ func (c *watchedContext) Done() <-chan struct{} {
 // Run passes the deliveries of [Bridge.Middleware] to in, until ctx ends. It blocks. Make it a task of the
 // semel.Service that owns in, beside the router's Run. Without a service, also call [inbox.Inbox.Work].
 //
-// When ctx ends, it takes no further delivery, and held messages go back to their subscriber. Handlers that run
-// or wait for a worker get [Config.DrainTimeout], and are then cancelled with [inbox.ErrDraining], which
-// does not count as an attempt. Run waits for them, and returns nil.
+// When ctx ends, Run accepts no further deliveries, and returns the messages that the bridge is
+// keeping for a retry to their subscriber. Handlers that run or wait for a worker get
+// [Config.DrainTimeout], and are then cancelled with [inbox.ErrDraining], which does not count as
+// an attempt. Run waits for them, and returns nil.
 //
 // It returns an error for an invalid setting, for a second call, if the middleware wraps two handlers, and
 // if the handler of in belongs to another bridge.

@@ -34,9 +34,9 @@ type Delivery struct {
 	// again.
 	Time time.Time
 
-	// Redelivered reports that a crashed process may have held the message. Without it, a message that
-	// crashes the process never becomes a dead letter. If the subscriber cannot tell, set it always:
-	// each message then costs one more commit, and joins no batch.
+	// Redelivered reports that a crashed process may have been handling the message. Without it, a
+	// message that crashes the process never becomes a dead letter. If the subscriber cannot tell,
+	// always set it: each message then costs one more commit, and is never included in a batch.
 	Redelivered bool
 }
 

@@ -70,14 +70,13 @@ func (borrowedClient) close() {}
 // described tells a relay the publisher's destination.
 type described = relayhint.Description
 
-// NewPublisher is for a client that other code shares, and that you close. Otherwise use
-// [OpenPublisher].
+// NewPublisher returns a publisher that uses an existing client. Use it if other code shares the
+// client, which you must then close yourself. Otherwise use [OpenPublisher].
 //
-// It publishes to the client's kgo.DefaultProduceTopic. Use
-// [Publisher.To] or [Publisher.Route] for other topics. The client must write
-// idempotently with the acknowledgement of all in-sync replicas, as it does by
-// default. For a relay, build it with [WithinAttempt] too. The publisher calls the
-// client's kgo.ProducerBatchMaxBytesFn for each record, and concurrently.
+// The publisher sends to the client's kgo.DefaultProduceTopic. Use [Publisher.To] or
+// [Publisher.Route] for other topics. The client must write idempotently with the acknowledgement
+// of all in-sync replicas, as it does by default. For a relay, build it with [WithinAttempt] too.
+// The publisher calls the client's kgo.ProducerBatchMaxBytesFn for each record, and concurrently.
 //
 // While the client's user may write to no topic, a relay's events wait as in an outage. They are
 // published once you grant the ACL. But if other code produces with the same client before that,

@@ -20,10 +20,10 @@ import (
 
 var _ handler.Publisher = (*Publisher)(nil)
 
-// Publisher publishes with confirms, to a fixed exchange or one selected for
-// each message. Create one with [NewPublisher]. It connects at the first
-// [Publisher.Publish], or at the start of its relay if it has a [PublisherConfig.Declare].
-// It keeps its connection until [Publisher.Close]. It is safe for concurrent use.
+// Publisher publishes with confirms, to a fixed exchange or one selected for each message. Create
+// one with [NewPublisher]. It connects at the first [Publisher.Publish], or when its relay starts
+// if it has a [PublisherConfig.Declare]. It keeps its connection until [Publisher.Close]. It is
+// safe for concurrent use.
 type Publisher struct {
 	described
 

@@ -39,12 +39,14 @@ var (
 // AcceptFetched returns an error, and stores nothing, if the event could differ from its webhook, or a duplicate
 // could go unnoticed:
 //
-//   - The id is not in the body. [GitHub], [Razorpay], [Shopify] and [StandardWebhooks] have it in a header,
-//     and [MollieClassic] and some events of [AdyenPlatform] have none. A CloudEvent is refused too.
+//   - The id is not in the body. [GitHub], [Razorpay], [Shopify] and [StandardWebhooks] have it in
+//     a header, and [MollieClassic] and some events of [AdyenPlatform] have none. A CloudEvent is
+//     rejected too.
 //   - The type is in a header, because [HMACConfig.TypeHeader] is set.
-//   - The event is older than the consumer's retention, or than a record that was already purged. That
-//     error wraps inbox.ErrTooOld. An event without a readable time is refused too, unless the consumer keeps
-//     its records for ever. The inbox makes these checks, and a [Storer] that replaces it does not.
+//   - The event is older than the consumer's retention, or than a processed id that was already
+//     purged. That error wraps inbox.ErrTooOld. An event without a readable time is rejected too,
+//     unless the consumer keeps its processed ids forever. The inbox makes these checks, and a
+//     [Storer] that replaces it does not.
 //
 // After any other error of the inbox, wait and repeat the call.
 func (h *Handler) AcceptFetched(ctx context.Context, body []byte) (handler.Outcome, error) {

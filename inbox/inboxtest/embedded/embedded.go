@@ -36,8 +36,8 @@ func URL(t testing.TB) string {
 // It writes one line to progress before a download, and one when the server is
 // ready. A nil progress discards them.
 //
-// ctx bounds only the start. The server runs until stop is called or this process
-// ends, even by SIGKILL, and then deletes its data. stop waits for that.
+// ctx limits only the server's startup. The server runs until stop is called or this process ends,
+// even by SIGKILL, and then deletes its data. stop waits for that.
 func Start(ctx context.Context, progress io.Writer) (url string, stop func(), err error) {
 	if progress == nil {
 		progress = io.Discard
