@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// serviceLoad is a variant of the README's service. Its benchmarks compare it with a handwritten
+// serviceLoad is a variant of a service with one consumer. Its benchmarks compare it with a handwritten
 // consumer of keyed messages, which has the same handler and always one transaction for each message.
 type serviceLoad struct {
 	handler  handler.Func
