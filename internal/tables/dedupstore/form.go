@@ -33,7 +33,7 @@ type Form struct {
 // Package text/template would keep the linker from dropping the unused methods of users' programs.
 func (f Form) expand(template string) string {
 	fields := map[string]bool{
-		"HasRow": f.HasRow, "RemovesRow": f.RemovesRow, "LocksKey": f.LocksKey, "ChecksLine": f.ChecksBacklog, "YieldsKey": f.YieldsKey,
+		"HasRow": f.HasRow, "RemovesRow": f.RemovesRow, "LocksKey": f.LocksKey, "ChecksBacklog": f.ChecksBacklog, "YieldsKey": f.YieldsKey,
 	}
 	var sql strings.Builder
 	keeps := true
