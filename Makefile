@@ -208,7 +208,7 @@ endif
 
 .PHONY: bench-peers
 bench-peers: services-up ## compare with other libraries (RUN= ROUNDS=5 FOR=5s)
-	@$(with_services) go -C bench/peers run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR)
+	@$(with_services) go -C bench/peers run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR) $(FLAGS)
 
 # This is no stage of CI, because it needs the internet, and a new report can fail a commit that has not changed.
 .PHONY: vuln

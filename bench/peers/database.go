@@ -39,6 +39,14 @@ func (l link) String() string {
 	return "loopback"
 }
 
+// suffix ends the names of the results and the profile labels of this link.
+func (l link) suffix() string {
+	if l == remote {
+		return "_remote"
+	}
+	return ""
+}
+
 // database is the schema and the pool of one round. They end with the round, so a
 // side's polling and vacuuming cannot slow the next side.
 type database struct {

@@ -1,9 +1,11 @@
 // Command peers measures Semel beside Watermill, River, DBOS, GORM and handwritten
 // SQL, on one PostgreSQL. Its output explains the settings and the timed work of each.
+// It also compares a service with Watermill's router on real Kafka and RabbitMQ.
 // Each side runs on loopback, and again with a delay in each round trip.
 //
 //	make bench-peers
 //	make bench-peers RUN=river ROUNDS=1 FOR=1s
+//	make bench-peers RUN='^(kafka|amqp)'
 //
 // The exit status is 1 if a round fails, or if any side loses or doubles an effect.
 // A missed goal does not change it.
@@ -21,6 +23,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"runtime/pprof"
 	"slices"
 	"syscall"
 	"time"
@@ -35,13 +38,14 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, url string, args []string, stdout, stderr io.Writer) error {
+func run(ctx context.Context, url string, args []string, stdout, stderr io.Writer) (err error) {
 	b := bench{url: url, stallTimeout: time.Minute}
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	pattern := flags.String("run", "", "measure only the sides that this regular expression matches, and Semel beside those peers")
 	flags.IntVar(&b.rounds, "rounds", 5, "rounds of each side; the median is judged")
 	flags.DurationVar(&b.duration, "for", 5*time.Second, "duration of a round")
+	profile := flags.String("cpuprofile", "", "write a CPU profile to this file; its label \"side\" has the name of each side")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -56,6 +60,13 @@ func run(ctx context.Context, url string, args []string, stdout, stderr io.Write
 	if err != nil {
 		return err
 	}
+	if *profile != "" {
+		stop, startErr := startProfile(*profile)
+		if startErr != nil {
+			return fmt.Errorf("start the CPU profile: %w", startErr)
+		}
+		defer func() { err = errors.Join(err, stop()) }()
+	}
 	b.printSetup(stdout, server, sides)
 	results := map[link]bySide{}
 	for _, over := range allLinks() {
@@ -67,6 +78,20 @@ func run(ctx context.Context, url string, args []string, stdout, stderr io.Write
 	return report(stdout, sides, results)
 }
 
+func startProfile(path string) (stop func() error, err error) {
+	file, err := os.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := pprof.StartCPUProfile(file); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return func() error {
+		pprof.StopCPUProfile()
+		return file.Close()
+	}, nil
+}
+
 func selectSides(pattern string) ([]side, error) {
 	names, err := regexp.Compile(pattern)
 	if err != nil {
@@ -75,7 +100,7 @@ func selectSides(pattern string) ([]side, error) {
 	wanted := map[string]bool{}
 	for _, s := range allSides() {
 		if names.MatchString(s.name) {
-			wanted[s.name], wanted[s.match] = true, true
+			wanted[s.name], wanted[s.match], wanted[s.batchMatch] = true, true, true
 		}
 	}
 	sides := slices.DeleteFunc(allSides(), func(s side) bool { return !wanted[s.name] })

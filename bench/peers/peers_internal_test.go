@@ -3,27 +3,31 @@ package main
 import (
 	"context"
 	"io"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/goal"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestRun_MeasuresEverySide(t *testing.T) {
+func TestRun_MeasuresEverySideWithoutBroker(t *testing.T) {
 	t.Parallel()
 
 	var out strings.Builder
 
-	err := run(t.Context(), services.Postgres(t), []string{"-rounds", "1", "-for", "100ms"}, &out, t.Output())
+	err := run(t.Context(), services.Postgres(t), []string{"-run", `^(semel|peers|plain|handwritten)\.`, "-rounds", "1", "-for", "100ms"}, &out, t.Output())
 
 	require.NoError(t, err)
-	for _, s := range allSides() {
-		for _, over := range []string{`loopback`, `\+0\.5 ms per round trip`} {
-			require.Regexp(t, `(?m)^`+s.name+` +`+over+` +[1-9]\d* messages/s .* 0 +0$`, out.String())
-		}
+	for _, s := range slices.DeleteFunc(allSides(), side.usesBroker) {
+		requireCleanRows(t, out.String(), s.name)
 	}
 	for peer, match := range map[string]string{
 		"watermill": "store100.batch100", "watermill.handling": "store100.batch100.handling",
@@ -33,6 +37,42 @@ func TestRun_MeasuresEverySide(t *testing.T) {
 	}
 	for _, adapter := range []string{"gorm_300", "sqlx_100k", "router_300"} {
 		require.Regexp(t, `(?m)^BENCH plain\.`+adapter+` [\d.]+ \(.*\[semel\.`+adapter+` [1-9]`, out.String())
+	}
+}
+
+// Choosing Watermill's side of a broker also measures both services, with and without the delay.
+// Each backlog has duplicates, so a side that does not deduplicate fails the run.
+func TestRun_ComparesWithTheRouterOnBrokers(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+	services.RealKafka(t)
+	services.RabbitMQ(t)
+
+	var out strings.Builder
+	profile := filepath.Join(t.TempDir(), "cpu.out")
+	args := []string{"-run", `^(kafka|amqp)\.watermill$`, "-rounds", "1", "-for", "100ms", "-cpuprofile", profile}
+
+	err := run(t.Context(), services.Postgres(t), args, &out, t.Output())
+
+	require.NoError(t, err)
+	for _, name := range []string{"kafka", "amqp"} {
+		for _, s := range []string{".semel", ".watermill", ".semel.batch10"} {
+			requireCleanRows(t, out.String(), name+s)
+		}
+		for line, match := range map[string]string{"": "", "_remote": "", ".batch": ".batch10", ".batch_remote": ".batch10"} {
+			require.Regexp(t, `(?m)^BENCH `+name+`\.watermill`+line+` [\d.]+ \(.*\[`+name+`\.semel`+match+` [1-9]`, out.String())
+		}
+	}
+	written, err := os.ReadFile(profile)
+	require.NoError(t, err)
+	require.NotEmpty(t, written)
+}
+
+// requireCleanRows requires that a side has a rate on both links, and has neither lost nor doubled an effect.
+func requireCleanRows(t *testing.T, output, name string) {
+	t.Helper()
+	for _, over := range []string{`loopback`, `\+0\.5 ms per round trip`} {
+		require.Regexp(t, `(?m)^`+name+` +`+over+` +[1-9]\d* messages/s .* 0 +0$`, output)
 	}
 }
 
@@ -71,6 +111,36 @@ func TestRound_CountsLostAndDoubledEffects(t *testing.T) {
 	require.Equal(t, warmUpMessages*(partitions-1), r.doubled)
 }
 
+// Each duplicate in the backlog gets a new id, so the router does not recognise it.
+// The round must report doubled effects.
+func TestRound_CountsDoubledEffectsFromABroker(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+	services.RabbitMQ(t)
+
+	faulty := side{poll: publishedPerCall, storesFirst: true, consume: runRouter, open: func(ctx context.Context) (broker, error) {
+		q, err := openQueue(ctx)
+		return renamingBroker{q}, err
+	}}
+
+	b := bench{url: services.Postgres(t), duration: 100 * time.Millisecond, stallTimeout: time.Minute}
+	r, err := b.round(t.Context(), faulty, loopback)
+
+	require.NoError(t, err)
+	require.Zero(t, r.lost)
+	require.Positive(t, r.doubled)
+}
+
+// renamingBroker publishes each message under a new id.
+type renamingBroker struct{ broker }
+
+func (b renamingBroker) publish(ctx context.Context, msgs []*handler.Message) error {
+	for _, msg := range msgs {
+		msg.ID = uuid.NewString()
+	}
+	return b.broker.publish(ctx, msgs)
+}
+
 func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 	t.Parallel()
 
@@ -94,5 +164,5 @@ func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 	require.Contains(t, out.String(), "BENCH peers.river 8.000 (goal >= 8: met; floor >= 5: held; min 3.000, max 10.000 of 3 pairs; "+
 		"[semel.store100.batch1 450/s, river 100/s])")
 	river.goal = goal.AtLeast(8.1)
-	require.Contains(t, benchLine(new(goal.Summary), river, onLoopback), "(goal >= 8.1: missed; ")
+	require.Contains(t, benchLine(new(goal.Summary), river.comparisons()[0], onLoopback), "(goal >= 8.1: missed; ")
 }

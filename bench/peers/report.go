@@ -20,9 +20,13 @@ func (b bench) printSetup(w io.Writer, server string, sides []side) {
 	fmt.Fprintf(w, "%d partitions with separate accounts deliver from memory, without a broker.\n", partitions)
 	fmt.Fprintf(w, "Each round has new tables and %d connections. Its untimed warm-up delivers %d messages twice.\n", connections, partitions*warmUpMessages)
 	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides that only give context), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
-	fmt.Fprintf(w, "Each side runs on %s, then with %s to the database. The BENCH lines judge %[1]s.\n", loopback, remote)
+	fmt.Fprintf(w, "Each side runs on %s, then with %s to the database. A BENCH line judges %[1]s, unless its name ends in _remote.\n", loopback, remote)
 	fmt.Fprintln(w, "A side that ends in .handling has no such warm-up. Its clock starts when a tenth of its stored messages is handled.")
 	fmt.Fprintln(w, "Each peer is compared with the side of Semel that stores and handles as many messages at once.")
+	if slices.ContainsFunc(sides, side.usesBroker) {
+		fmt.Fprintln(w, "A side that begins with kafka or amqp differs: it consumes from that real broker, where its whole backlog is published first.")
+		fmt.Fprintln(w, "The first and the last tenth of the backlog are not timed. A BENCH line with .batch compares Semel's batches with a peer that has none.")
+	}
 	for _, s := range sides {
 		fmt.Fprintf(w, "\n%s\n", s.name)
 		for _, module := range s.modules {
@@ -64,8 +68,8 @@ func report(w io.Writer, sides []side, results map[link]bySide) error {
 	fmt.Fprintln(w)
 	var summary goal.Summary
 	for _, s := range sides {
-		if s.match != "" {
-			fmt.Fprintln(w, benchLine(&summary, s, results[loopback]))
+		for _, c := range s.comparisons() {
+			fmt.Fprintln(w, benchLine(&summary, c, results[c.over]))
 		}
 	}
 	fmt.Fprintln(w, &summary)
@@ -86,14 +90,38 @@ func printRow(table io.Writer, name string, over link, results bySide) error {
 	return nil
 }
 
-func benchLine(summary *goal.Summary, peer side, results bySide) string {
-	ours, theirs := results[peer.match], results[peer.name]
+// comparison is one BENCH line: the ratio of a side of Semel to a peer.
+type comparison struct {
+	name, ours, theirs string
+	over               link
+	goal               goal.Goal
+}
+
+// comparisons returns the BENCH lines of a peer. Only a peer on a broker is also judged with the delay.
+func (s side) comparisons() (lines []comparison) {
+	links := []link{loopback}
+	if s.usesBroker() {
+		links = allLinks()
+	}
+	for _, over := range links {
+		if s.match != "" {
+			lines = append(lines, comparison{name: s.name + over.suffix(), ours: s.match, theirs: s.name, over: over, goal: s.goal})
+		}
+		if s.batchMatch != "" {
+			lines = append(lines, comparison{name: s.name + ".batch" + over.suffix(), ours: s.batchMatch, theirs: s.name, over: over, goal: s.batchGoal})
+		}
+	}
+	return lines
+}
+
+func benchLine(summary *goal.Summary, c comparison, results bySide) string {
+	ours, theirs := results[c.ours], results[c.theirs]
 	pairs := ratios(ours, theirs)
 	value := math.Round(median(pairs)*1000) / 1000 // judged as printed
-	verdict := summary.Judge(peer.name, peer.goal, value)
+	verdict := summary.Judge(c.name, c.goal, value)
 	return fmt.Sprintf("BENCH %s %.3f (%s; min %.3f, max %.3f of %d pairs; [%s %.0f/s, %s %.0f/s])",
-		peer.name, value, verdict, slices.Min(pairs), slices.Max(pairs), len(pairs),
-		peer.match, median(rates(ours)), strings.TrimPrefix(peer.name, "peers."), median(rates(theirs)))
+		c.name, value, verdict, slices.Min(pairs), slices.Max(pairs), len(pairs),
+		c.ours, median(rates(ours)), strings.TrimPrefix(c.theirs, "peers."), median(rates(theirs)))
 }
 
 func rates(results []result) []float64 {

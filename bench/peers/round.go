@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"runtime/pprof"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -51,7 +52,11 @@ func (b bench) measure(ctx context.Context, sides []side, over link, progress io
 	order := slices.Clone(sides)
 	for i := range b.rounds {
 		for _, s := range order {
-			r, err := b.round(ctx, s, over)
+			var r result
+			var err error
+			pprof.Do(ctx, pprof.Labels("side", s.name+over.suffix()), func(ctx context.Context) {
+				r, err = b.round(ctx, s, over)
+			})
 			if err != nil {
 				return nil, fmt.Errorf("round %d of %s, %s: %w", i+1, s.name, over, err)
 			}
@@ -70,12 +75,16 @@ func (b bench) round(ctx context.Context, s side, over link) (_ result, err erro
 	}
 	defer func() { err = errors.Join(err, db.close(ctx)) }()
 	l := &load{side: s, db: db, stallTimeout: b.stallTimeout}
+	backlog := int(b.duration.Seconds() * storedPerSecond)
+	if s.usesBroker() {
+		return l.consumeBacklog(ctx, backlog)
+	}
 	l.deliver, err = s.start(ctx, db)
 	if err != nil {
 		return result{}, fmt.Errorf("start: %w", err)
 	}
 	if s.storesFirst {
-		return l.handleBacklog(ctx, int(b.duration.Seconds()*storedPerSecond))
+		return l.handleBacklog(ctx, backlog)
 	}
 	if db.work != nil {
 		if err := db.work(ctx); err != nil {
@@ -140,13 +149,7 @@ func (send sendFunc) toAll(ctx context.Context) error {
 // handleBacklog stores at least n messages, and then starts the workers. The clock starts
 // when a tenth is handled, so that it omits their start.
 func (l *load) handleBacklog(ctx context.Context, n int) (result, error) {
-	err := sendFunc(func(ctx context.Context, partition int) (err error) {
-		for sent := 0; sent*partitions < n && err == nil; sent += l.side.poll {
-			err = l.deliver(ctx, l.next(partition, l.side.poll))
-		}
-		return err
-	}).toAll(ctx)
-	if err != nil {
+	if err := l.store(ctx, n); err != nil {
 		return result{}, err
 	}
 	runtime.GC()
@@ -160,6 +163,16 @@ func (l *load) handleBacklog(ctx context.Context, n int) (result, error) {
 	r, ended, err := l.awaitEffects(ctx)
 	r.rate = float64(waiting) / ended.Sub(began).Seconds()
 	return r, err
+}
+
+// store delivers at least n messages, the same number for each partition.
+func (l *load) store(ctx context.Context, n int) error {
+	return sendFunc(func(ctx context.Context, partition int) (err error) {
+		for sent := 0; sent*partitions < n && err == nil; sent += l.side.poll {
+			err = l.deliver(ctx, l.next(partition, l.side.poll))
+		}
+		return err
+	}).toAll(ctx)
 }
 
 // warmUp delivers its messages twice, to expose a side that does not deduplicate.
@@ -196,7 +209,7 @@ func (l *load) next(partition, n int) []payment {
 
 // queued estimates the messages in the side's queue. Without a queue it is 0.
 func (l *load) queued() int {
-	if l.side.backlog == 0 {
+	if l.side.backlog == 0 && !l.side.storesFirst {
 		return 0
 	}
 	return int(l.sent.Load() - l.db.handled.Load())

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/semel-go/semel/internal/testkit/goal"
@@ -33,10 +34,20 @@ type side struct {
 	match string
 	// goal is for the ratio of the match to this peer.
 	goal goal.Goal
+	// batchMatch names a further side of Semel, which uses batches although the peer has none.
+	batchMatch string
+	// batchGoal is for the ratio of the batchMatch to this peer.
+	batchGoal goal.Goal
 
 	// start creates the side's tables. It starts the side's workers, or sets [database.work].
 	start startFunc
+
+	// A side that consumes from a real broker has open and consume instead of start.
+	open    openFunc
+	consume consumeFunc
 }
+
+func (s side) usesBroker() bool { return s.open != nil }
 
 func (s side) messageBytes() int { return cmp.Or(s.payload, payloadBytes) }
 
@@ -48,14 +59,14 @@ type deliverFunc func(ctx context.Context, payments []payment) error
 // allSides lists the sides in the order of a cycle. Each peer stands beside its match,
 // so that the two rounds of a ratio are close in time.
 func allSides() []side {
-	return append([]side{
+	return slices.Concat([]side{
 		handwritten(1), semelSingle(), gormSide(),
 		semelStored(1, 1), dbosSide(),
 		semelStored(maxBatch, 1), riverSide(),
 		semelStored(maxBatch, maxBatch), watermillSide(),
 		handlingOnly(semelStored(maxBatch, maxBatch), goal.None()), handlingOnly(watermillSide(), goal.AtLeast(1.7).Published(6_100.0/12_400)),
 		semelBatch(), semelBatchFunc(), semelQueued(), handwrittenPipeline(),
-	}, adapterSides()...)
+	}, adapterSides(), kafkaSides(), amqpSides())
 }
 
 // handlingOnly returns s without its storing in the timed work.
