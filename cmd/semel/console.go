@@ -22,7 +22,7 @@ then records the name of the signed-in user. The console serves only plain HTTP,
 terminate TLS, and pass the proxy's address as -public-url.
 
 Changes to the -users file take effect immediately. Sessions are kept in memory, so either run a
-single replica, or make the proxy send all requests of a browser to the same replica.
+single replica, or have the proxy send all requests of a browser to the same replica.
 
 Actions need the application privileges, and actions on events need the relay privileges
 ("semel migrate grants"). With -read-only the operator privileges are enough.

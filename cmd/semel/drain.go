@@ -22,7 +22,7 @@ same error. With -drain, the command waits while the consumer handles those mess
 each message that fails with the error of this group. Messages that are stored after the command
 has started are not affected.
 
-The waiting messages really run, and make their calls to providers. The final report shows how
+The waiting messages really run, and send their calls to providers. The final report shows how
 many calls the dropped messages have made.
 
 Draining stops early if other messages block the remaining keys, if the consumer is not running,
