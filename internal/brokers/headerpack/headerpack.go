@@ -63,7 +63,8 @@ func Unpack(packed string) (headers handler.Headers, err error) {
 // tell messages apart by one of them, such as a tenant.
 func Digest(payload []byte, headers handler.Headers) string {
 	hash := sha256.New()
-	fmt.Fprintf(hash, "%d:%s", len(payload), payload)
+	fmt.Fprintf(hash, "%d:", len(payload))
+	hash.Write(payload) // Fprintf would copy the payload first
 	for _, h := range headers {
 		switch h.Name {
 		case "publish-attempt", handler.HeaderTraceparent, handler.HeaderTracestate: // a relay's retry changes these
