@@ -25,7 +25,7 @@ func (s *Shop) playHistory(ctx context.Context, ordersPerStep int) error {
 		if step == steps {
 			break
 		}
-		if err := errors.Join(s.begin(ctx, step), s.Order(ctx, ordersPerStep), s.settle(ctx)); err != nil {
+		if err := errors.Join(s.begin(ctx, step), s.play(ctx, step, ordersPerStep)); err != nil {
 			return err
 		}
 	}
@@ -67,6 +67,24 @@ func (s *Shop) begin(ctx context.Context, step int) error {
 	case 19:
 		s.broken[Duplicates].Store(true)
 		return errors.Join(s.queues[ledger].Publish(ctx, []*handler.Message{payment(firstOrder+1, 30), payment(firstOrder+2, 30), payment(firstOrder+3, 30)})...)
+	}
+	return nil
+}
+
+// play places the orders of a step, and waits until the services have handled them. The console computes the
+// current rates from the last two steps, so their orders arrive in five portions, one for each minute. A single
+// burst would show as a higher rate than the charts do.
+func (s *Shop) play(ctx context.Context, step, orders int) error {
+	portions := 1
+	if step >= steps-2 {
+		portions = 5
+	}
+	for ; portions > 0; portions-- {
+		n := orders / portions
+		if err := errors.Join(s.Order(ctx, n), s.settle(ctx)); err != nil {
+			return err
+		}
+		orders -= n
 	}
 	return nil
 }
