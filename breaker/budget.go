@@ -23,17 +23,17 @@ type Budget struct {
 
 // BudgetConfig configures a [Budget]. The zero value is ready to use.
 type BudgetConfig struct {
-	// Ratio is the number of retries that each first attempt adds to the budget. For example, 0.1
-	// allows one retry for every ten first attempts. Defaults to 0.1. If it is negative, first
-	// attempts add no retries.
+	// Ratio is the allowed ratio of retries to first attempts (for example, 0.1 allows one retry
+	// for every ten first attempts). These retries are in addition to those allowed by PerSecond.
+	// Defaults to 0.1. If the value is negative, first attempts do not add to the budget.
 	Ratio float64
 
-	// PerSecond is the number of retries that are added to the budget every second, regardless of
-	// the traffic. Defaults to 10. If it is negative, no retries are added over time.
+	// PerSecond is the number of extra retries allowed per second, regardless of traffic volume.
+	// Defaults to 10. If it is negative, no retries are added over time.
 	PerSecond float64
 
-	// Burst is the largest number of unused retries that the budget can save up. The minimum is 1.
-	// Defaults to 100.
+	// Burst is the maximum number of unused retries that can accumulate in the budget. The minimum
+	// is 1. Defaults to 100.
 	Burst float64
 }
 

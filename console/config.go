@@ -9,28 +9,28 @@ import (
 
 // Config holds the settings of a [Handler]. With the zero value, the handler denies every request.
 type Config struct {
-	// Authorize returns what the sender of a request is allowed to do. The console calls it once
-	// for each page and each action, possibly from several goroutines at once. The function must
-	// authenticate the sender, for example with your service's session cookie. If it is nil, every
+	// Authorize returns the permissions of the user making a request. The console calls it once for
+	// each page and each action, possibly from several goroutines at once. The function must
+	// authenticate the user, for example with your service's session cookie. By default, every
 	// request is denied.
 	Authorize func(r *http.Request) Access
 
 	// Schema is the schema that holds Semel's tables. Defaults to "semel".
 	Schema string
 
-	// Title is a name for this installation that appears on every page, for example "shop,
-	// production". Defaults to no title.
+	// Title is the installation name shown on every page, for example "shop, production". Defaults
+	// to no title.
 	Title string
 
 	// PublicURL is the console's address as the browser sees it, for example
 	// "https://ops.example.com/semel/". Set it if the console is behind a proxy that terminates TLS
 	// or changes the Host header. The console accepts forms from this origin, and marks its cookie
-	// as Secure if the URL uses https. If the value is invalid, every page reports that. Defaults
-	// to the host and the protocol of each request.
+	// as Secure if the URL uses https. If the value is invalid, every page reports the problem.
+	// Defaults to the host and protocol of each request.
 	PublicURL string
 
-	// Codec decodes payloads for display, and encodes edited payloads and the results of calls. Use
-	// the same codec as your consumers. Without it, an operator can replay an encoded payload, but
+	// Codec decodes payloads for display, and encodes edited payloads and call results. Use the
+	// same codec as your consumers. Without it, an operator can replay an encoded payload, but
 	// cannot view or edit it.
 	Codec handler.Codec
 

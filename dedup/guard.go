@@ -35,52 +35,53 @@ const OneKind = "\x00one" // no name can equal it, because PostgreSQL stores no 
 
 // GuardConfig holds the settings of a version guard. Only Kind is required.
 type GuardConfig struct {
-	// Kind is the type of the entities, such as "order". It prevents a version of order 7 from
-	// superseding a version of customer 7. Guards with the same Kind share their stored versions.
+	// Kind is the entity type, such as "order". It prevents a version of order 7 from superseding a
+	// version of customer 7. Guards with the same Kind share their stored versions.
 	//
 	// If a guard has already run without a Kind, use [OneKind]. If you change a guard's Kind, the
-	// guard no longer finds its stored versions, so one outdated message for each entity can be
-	// handled.
+	// guard no longer finds its stored versions, so it might let one outdated message through for
+	// each entity.
 	Kind string
 
 	// Entity returns the key of the entity that a message describes. If the result is empty, the
 	// message counts as unversioned. The function must not block. Defaults to the message's key.
 	//
 	// If the entity differs from the message's key, a guarded [handler.Batch] receives that message
-	// in a separate call, and a guarded [handler.Queued] needs a round trip for it.
+	// in a separate call, and a guarded [handler.Queued] needs a database round trip for it.
 	//
 	// Entity and Version receive the message as it arrived, before inbox.Config.Key is applied. So
 	// if that function changes the key, the default entity is still the original key. A timer has
 	// no default entity.
 	Entity func(*handler.Message) []byte
 
-	// Version returns the version of the entity that a message contains, if there is one. The
-	// function must not block. Defaults to the message's version.
+	// Version returns the entity version carried by a message, if there is one. The function must
+	// not block. Defaults to the message's version.
 	//
 	// The best version is a counter that the producer increases by one for each change. If you use
 	// a time instead (see [ByTime]), simultaneous changes can be handled in either order. A value
 	// that can only be compared as text, such as a CloudEvents sequence, is not suitable.
 	//
-	// A message's version of 0 counts only if it comes from the message-version header or from a
-	// webhook's body. Otherwise the message is unversioned. So if you set Message.Version or an
-	// outbox Event.Version in Go, start counting at 1.
+	// If Message.Version is 0, it is treated as a real version only if it comes from the
+	// message-version header or from a webhook's body. Otherwise the message is unversioned. So if
+	// you set Message.Version or an outbox Event.Version in Go, start counting at 1.
 	Version func(*handler.Message) (version int64, ok bool)
 
-	// Optional lets a message that has no entity or no version bypass the guard. Set it only if the
-	// guard also receives messages that cannot be outdated. By default, a message without an entity
-	// or a version fails with [ErrUnversioned]. That failure is retried like any other, so the
-	// message succeeds once you have deployed a fix.
+	// Optional lets a message bypass the guard if its entity or version is missing. Set it only if
+	// the guard also receives messages that cannot be outdated. By default, a message with a
+	// missing entity or version fails with [ErrUnversioned]. That failure is retried like any
+	// other, so the message succeeds once you have deployed a fix.
 	//
 	// Timers, Stripe's thin events (see [ByTime]) and tombstones never need a version. A tombstone
 	// is a message whose payload is nil.
 	Optional bool
 
-	// CountGaps makes the guard count the versions that were skipped and have not arrived since.
-	// See [Store.Gaps]. It requires versions that increase by one.
+	// CountGaps makes the guard count missing versions, meaning versions that were skipped over and
+	// still have not arrived. See [Store.Gaps]. It requires versions that increase by one.
 	CountGaps bool
 
-	// Hold, if positive, is how long a message waits for a retry when the version before it has not
-	// been handled yet. The message fails with [ErrGap], and is retried as it would be after
+	// Hold is the retry delay for a message that arrives before the previous version of its entity
+	// has been handled. Defaults to no delay, so the message is handled despite the gap. If Hold is
+	// positive, the message fails with [ErrGap], and is retried as it would be after
 	// [handler.RetryAfter]. Each such failure counts as an attempt. After the last attempt, the
 	// message becomes a dead letter, and a replay handles it despite the gap.
 	//
@@ -89,9 +90,9 @@ type GuardConfig struct {
 	// that is waiting for it.
 	Hold time.Duration
 
-	// First is the version at which every entity begins. Set it only if the consumer sees every
-	// entity from its creation. If an entity's first message has a later version, that counts as a
-	// gap. By default, an entity may begin at any version.
+	// First is the version number that every entity starts at. Set it only if the consumer sees
+	// every entity from its creation. If an entity's first message has a later version, that counts
+	// as a gap. By default, an entity can start at any version.
 	First int64
 }
 

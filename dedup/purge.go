@@ -22,18 +22,17 @@ const (
 	recordsTable      = "processed_messages"
 )
 
-// PurgeConfig holds the optional settings of a purge. The zero value works.
+// PurgeConfig holds the optional settings of a purge. The zero value is ready to use.
 type PurgeConfig struct {
 	// Consumer restricts the purge to one consumer. Defaults to all consumers.
 	Consumer string
 
-	// Others lists further consumers to purge together with Consumer, each with its own retention.
-	// All of them are then purged in one scan of the table. You can set this field only if you set
-	// Consumer. Defaults to none.
+	// Others lists additional consumers to purge along with Consumer, each with its own retention
+	// period. All of them are then purged in one scan of the table. You can set this field only if
+	// you set Consumer. Defaults to none.
 	Others map[string]time.Duration
 
-	// Batch is the maximum number of rows that one transaction deletes. Defaults
-	// to 10,000.
+	// Batch is the maximum number of rows deleted per transaction. Defaults to 10,000.
 	Batch int
 
 	// Progress, if set, is called after each batch. It receives the number of rows

@@ -19,7 +19,8 @@ import (
 
 // Config describes a provider. Take its values from the provider's documentation.
 //
-// A provider with an HTTP API needs URL. For a [Call] it also needs Calls, and usually KeyHeader.
+// If the provider has an HTTP API, set URL. To make a [Call], you must also set Calls, and usually
+// KeyHeader.
 type Config struct {
 	// URL is the base URL for every [Request], such as "https://api.example.com/v1". Set it even if
 	// an SDK sends the requests. Leave it empty only if the provider uses another protocol, such as
@@ -28,16 +29,16 @@ type Config struct {
 
 	// Name is the name of the provider's circuit breaker in logs and metrics. All providers and
 	// processes that use the same name also share one rate limit. The name must not contain a
-	// secret. You must set it if the provider has no URL. Defaults to the host of URL.
+	// secret. You must set it if the provider has no URL. Defaults to the host in URL.
 	Name string
 
-	// Header contains the headers that are sent with every [Request], such as an API key. They are
-	// not added to requests that an SDK sends.
+	// Header contains headers to send with every [Request], such as an API key. They are not added
+	// to requests that an SDK sends.
 	Header http.Header
 
-	// OAuth, if set, makes the provider log in with OAuth client credentials. All calls in a
-	// process share one token, until it expires or the provider rejects it. The token is sent only
-	// to the host of URL. A login counts towards Rate. Defaults to no login.
+	// OAuth, if set, holds the OAuth client credentials used to log in to the provider. All calls
+	// in a process share one token, until it expires or the provider rejects it. The token is sent
+	// only to the host in URL. A login counts towards Rate. Defaults to no login.
 	OAuth *clientcredentials.Config
 
 	// KeyHeader is the header in which the provider expects the idempotency key, such as
@@ -52,22 +53,22 @@ type Config struct {
 	// WasItDone nil, and set [Call.WasItDone] instead.
 	Calls calls.Options
 
-	// Rate is the number of requests that may begin within any period of the length Per, counted
-	// over all processes. Further messages wait, which does not count as an attempt. See
+	// Rate is the maximum number of requests that can start in any period of length Per, across all
+	// processes. Messages over the limit wait, and the wait does not count as an attempt. See
 	// [calls.Ledger.Rate]. You can set a rate only if you set URL. Defaults to no limit.
 	Rate int
 
-	// Per is the period to which Rate refers. Defaults to one second.
+	// Per is the time window for Rate. Defaults to one second.
 	Per time.Duration
 
-	// Ledger contains the settings of the call ledger, which is the table that records the calls.
-	// If your consumer has a Schema or a Codec, set the same ones here.
+	// Ledger configures the call ledger, the table in which Semel records calls. If your consumer
+	// has a Schema or a Codec, set the same ones here.
 	Ledger calls.Config
 
-	// Transport contains the less common settings of the HTTP client and the circuit breaker.
-	// Unless you set them, its RequestTimeout is Calls.Timeout, and its TokenHosts contains only
-	// URL. If you call the provider for many accounts, set Transport.Name instead of [Config.Name],
-	// so that each account has its own breaker and rate limit.
+	// Transport contains advanced settings for the HTTP client and circuit breaker. Unless you set
+	// them, its RequestTimeout is Calls.Timeout, and its TokenHosts contains only URL. If you call
+	// the provider for many accounts, set Transport.Name instead of [Config.Name], so that each
+	// account has its own breaker and rate limit.
 	Transport httpbreaker.Config
 }
 

@@ -27,19 +27,19 @@ const (
 	defaultStatementTimeout = 5 * time.Second
 )
 
-// Config holds the optional settings of a [Ledger]. The zero value works.
+// Config holds the optional settings of a [Ledger]. The zero value is ready to use.
 type Config struct {
 	// Schema is the schema that holds Semel's tables. Defaults to [schema.Default]. If you leave it
 	// empty, the call ledger rejects the calls of a consumer that uses a different schema.
 	Schema string
 
-	// Lease is how long a call is reserved for one worker before another worker may take it over.
+	// Lease is how long a call is reserved for one worker before another worker can take it over.
 	// Defaults to [Options.Timeout] plus Grace, which is also the minimum.
 	Lease time.Duration
 
-	// Grace is how long a request may still be in transit, or running at the provider, after its
-	// timeout has expired. If the database fails after a call, the call ledger also keeps trying to
-	// record the outcome for this long. Defaults to 5 s.
+	// Grace is the extra time that Semel allows after a request times out, because the request
+	// might still be in transit or running at the provider. If the database fails after a call, the
+	// call ledger also keeps trying to record the outcome for this long. Defaults to 5 s.
 	Grace time.Duration
 
 	// MaxResult is the maximum size of a stored result, in bytes. If a call returns a larger
@@ -47,19 +47,19 @@ type Config struct {
 	// MiB.
 	MaxResult int
 
-	// StatementTimeout limits each SQL statement of the call ledger, and each wait for a
-	// synchronous standby. Defaults to 5 s.
+	// StatementTimeout is the timeout for each SQL statement that the call ledger runs, and for
+	// each wait for a synchronous standby. Defaults to 5 s.
 	StatementTimeout time.Duration
 
-	// Codec encodes the stored results and the bodies of the provider's error responses, usually to
+	// Codec encodes call results and error response bodies before they are stored, usually to
 	// encrypt them. By default, results and error responses are stored unchanged.
 	Codec handler.Codec
 
 	// Logger receives warnings and errors. Defaults to [slog.Default].
 	Logger *slog.Logger
 
-	// Trace, if set, is called synchronously at each [Point] of a call. It must be
-	// safe for concurrent use.
+	// Trace, if set, is called synchronously at each stage of a call (see [Point]). It must be safe
+	// for concurrent use.
 	Trace func(ctx context.Context, p Point, c Call)
 }
 

@@ -43,38 +43,38 @@ const (
 	Yes
 )
 
-// Options holds the settings of one call. KeyTTL is required, unless AskFirst is set.
-// [Stripe], [Adyen], [PayPal] and [Mollie] return the options for those providers.
+// Options holds the settings for a single call. KeyTTL is required unless AskFirst is set.
+// [Stripe], [Adyen], [PayPal] and [Mollie] return preset options for those providers.
 type Options struct {
-	// Timeout limits the duration of the call, and of WasItDone, through their context. It should
-	// be longer than the provider's longest processing time. Defaults to 10 s.
+	// Timeout is the context timeout for the call, and for WasItDone. It should be longer than the
+	// provider's longest processing time. Defaults to 10 s.
 	Timeout time.Duration
 
 	// KeyTTL is how long the provider remembers an idempotency key, or [NoKeys] if the provider
-	// does not support such keys. During this time, Semel repeats a call whose outcome is unknown
-	// with the same key. Any negative value means NoKeys. You must set this field unless you set
-	// AskFirst.
+	// does not support idempotency keys. If a call's outcome is unknown, Semel repeats the call
+	// with the same key during this period. Any negative value means NoKeys. You must set this
+	// field unless you set AskFirst.
 	KeyTTL time.Duration
 
 	// KeyInBody declares that your function sends the idempotency key in the request's body or URL,
-	// as Square and AWS require. Semel can see only the headers. So without this setting, it does
-	// not repeat a call whose HTTP requests did not have the key in a header. Also set it if your
-	// function changes the key before sending it, for example by hashing it.
+	// as Square and AWS require. Semel can see only the headers, so without this setting it does
+	// not repeat a call unless the call's HTTP requests carried the key in a header. Also set this
+	// field if your function changes the key before sending it, for example by hashing it.
 	KeyInBody bool
 
-	// WasItDone asks the provider whether a call took effect, when the outcome is unknown and
-	// repeating the call cannot resolve it. If the answer is Yes, the function also returns the
-	// call's result. Semel calls the function only after [Call.Deadline]. If the function fails,
-	// the next attempt calls it again. By default, an operator must resolve such calls.
+	// WasItDone asks the provider whether a call took effect, for cases where Semel cannot find out
+	// by repeating the call. If the answer is Yes, the function also returns the call's result.
+	// Semel calls the function only after [Call.Deadline]. If the function fails, the next attempt
+	// calls it again. By default, an operator must resolve a call whose outcome remains unknown.
 	WasItDone func(ctx context.Context, c Call) (result []byte, answer Answer, err error)
 
 	// AskFirst makes Semel call WasItDone before every attempt, including the first. Use it if the
-	// provider does not support idempotency keys, but can look up a reference of yours, such as an
-	// invoice number.
+	// provider does not support idempotency keys, but lets you look up your own reference, such as
+	// an invoice number.
 	//
 	// Derive that reference in Key. If WasItDone returns [No], Semel makes the call, so WasItDone
-	// must return No only if an earlier request can no longer take effect. If new work takes some
-	// time to appear in the provider's search, return an error that is marked with
+	// must return No only if an earlier request can no longer take effect. If recent operations
+	// take time to appear in the provider's search results, return an error that is marked with
 	// handler.RetryAfter instead.
 	//
 	// Without idempotency keys, one risk remains. A process can freeze just before it sends its
@@ -90,31 +90,33 @@ type Options struct {
 	// so message ids must be unique across all databases and tenants that share one account at the
 	// provider.
 	//
-	// A provider also stores its rejection of a request under the key, so a call needs a new key
-	// after it was rejected. If the provider supports idempotency keys, your key must therefore
-	// include [Call.Generation].
+	// Providers also store rejections under the idempotency key, so a rejected call needs a new
+	// key. If the provider supports idempotency keys, your key must therefore include
+	// [Call.Generation].
 	Key func(c Call) string
 
 	// IsDuplicate reports whether a permanent error means that the provider has already received
-	// this request. After such an error, the call never receives a new key, even if this was its
-	// first attempt. The call is done if WasItDone returns Yes, and otherwise needs an operator. By
-	// default, a rejection of the first attempt means that nothing was done.
+	// this request. After a duplicate error, Semel never gives the call a new key, even if this was
+	// the first attempt. If WasItDone returns Yes, the call counts as done. Otherwise, an operator
+	// must resolve it. By default, Semel assumes that a request rejected on the first attempt had
+	// no effect.
 	IsDuplicate func(err error) bool
 
-	// RateLimitMeansNotDone declares that the provider does nothing for a request that it rejects
-	// with a 429. This includes the other forms of a rate limit that package httpbreaker
-	// recognises. After such a rejection, the call has the same state as before the request, so an
+	// RateLimitMeansNotDone declares that a request has no effect if the provider rejects it with a
+	// 429. This also covers the other rate limit responses that package httpbreaker recognises.
+	// After such a rejection, the call returns to the state it was in before the request, so an
 	// earlier unknown outcome remains unknown.
 	//
 	// The setting does not apply if your function has sent more than one HTTP request, or has
-	// followed a redirect. A retry inside an SDK counts as a further request, but a request without
-	// an effect does not. Semel sees only requests that are sent with net/http and the call's
-	// context, so any other client must not retry.
+	// followed a redirect. A retry inside an SDK counts as an additional request, but a request
+	// without side effects does not. Semel sees only requests that are sent with net/http and the
+	// call's context, so any other client must not retry.
 	//
-	// Without this setting, the outcome after a 429 is unknown. If the provider has no idempotency
-	// keys and you have no WasItDone, an operator must then resolve the call. If the provider has
-	// keys, Semel repeats the call, but an operator is still needed if the provider rejects the
-	// repeat for another reason. With this setting, neither case needs an operator.
+	// Without this setting, the outcome after a 429 is unknown. If the provider does not support
+	// idempotency keys and WasItDone is not set, an operator must then resolve the call. If the
+	// provider supports keys, Semel repeats the call, but an operator is still needed if the
+	// provider rejects the repeat for another reason. With this setting, neither case needs an
+	// operator.
 	RateLimitMeansNotDone bool
 
 	extras //nolint:unused // request.ExtrasOf reaches it through an interface

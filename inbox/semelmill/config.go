@@ -10,18 +10,19 @@ import (
 	"github.com/semel-go/semel/internal/display"
 )
 
-// Config holds the optional settings of a [Bridge]. The zero value works.
+// Config holds the optional settings of a [Bridge]. The zero value is ready to use.
 type Config struct {
-	// Describe returns the details of a delivery, which each of Watermill's backends stores in a
-	// different place. If the function is nil or panics, all those details are zero. It must be
+	// Describe returns a message's key, broker timestamp and redelivery flag, which each Watermill
+	// backend stores differently. If the function is nil or panics, all three are zero. It must be
 	// safe for concurrent use.
 	Describe func(m *message.Message) Delivery
 
-	// DrainTimeout is how long running handlers may continue after the context of [Bridge.Run] has ended.
-	// Keep it below the router's CloseTimeout and the service's ShutdownTimeout. Defaults to 15 s.
+	// DrainTimeout is how long running handlers are allowed to continue after the context passed to
+	// [Bridge.Run] ends. Keep it below the router's CloseTimeout and the service's ShutdownTimeout.
+	// Defaults to 15 s.
 	DrainTimeout time.Duration
 
-	// Logger receives the log messages of the bridge. Defaults to [slog.Default].
+	// Logger receives the bridge's log messages. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

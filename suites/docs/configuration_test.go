@@ -19,12 +19,13 @@ import (
 )
 
 const configurationHead = "# Configuration\n" + `
-You configure each part of Semel with one struct. If you leave a field at its zero value, Semel uses the default. Most services set only a few fields, which the [production checklist](../operating/production.md) covers.
-The tables show the default and the meaning of each field. For a field's limits and special cases, read its documentation with a command such as this one:
+Each Semel component is configured with a struct. If you leave a field at its zero value, Semel uses the default. Most services only need to set the few fields covered in the [production checklist](../operating/production.md).
+
+The tables below show each field's default and meaning, and the [glossary](glossary.md) defines the terms they use. For a field's limits and special cases, read its documentation with a command such as this one:
 
 ` + "```sh\ngo doc github.com/semel-go/semel/inbox Config.Lease\n```" + `
 
-For the addresses that you pass on the command line, see [Connections](../operating/connections.md#addresses-on-the-command-line).
+For the format of addresses passed on the command line, see [Connections](../operating/connections.md#addresses-on-the-command-line).
 
 <!-- Generated from the docstrings by: go test ./suites/docs -run TestConfiguration_Reference -update -->
 `
@@ -211,7 +212,7 @@ func zeroDefault(fieldType ast.Expr) string {
 	case name == "bool":
 		return "false"
 	case configType.MatchString(name):
-		return "those of `" + name + "`"
+		return "see `" + name + "`"
 	default:
 		return "not set"
 	}

@@ -80,45 +80,45 @@
 // explains their labels and limits. The number of distinct destinations is limited in the same way
 // as the number of aggregate types.
 //
-//   - semel.consumer.messages{consumer,outcome}: Messages by outcome.
-//   - semel.consumer.failed_attempts{consumer}: Failed attempts.
-//   - semel.consumer.dead_letters{consumer,reason}: Dead letters written.
-//   - semel.consumer.reruns{consumer}: Runs repeated after a deadlock or a serialization failure.
-//   - semel.consumer.running{consumer}: Running handlers.
-//   - semel.consumer.waiting{consumer}: Messages in memory that are waiting for their key, a worker or a retry.
-//   - semel.consumer.stuck{consumer}: Handlers that are ignoring their cancelled context.
-//   - semel.consumer.paused{cause,consumer}: 1 while the consumer has stopped receiving messages for this cause.
+//   - semel.consumer.messages{consumer,outcome}: Number of messages by outcome, such as processed, duplicate or dead.
+//   - semel.consumer.failed_attempts{consumer}: Failed attempts to handle a message.
+//   - semel.consumer.dead_letters{consumer,reason}: Dead letters created, by reason.
+//   - semel.consumer.reruns{consumer}: Handler runs that were repeated after a deadlock or serialization failure.
+//   - semel.consumer.running{consumer}: Handlers currently running.
+//   - semel.consumer.waiting{consumer}: Messages waiting in memory for a worker, a retry, or an earlier message with the same key.
+//   - semel.consumer.stuck{consumer}: Handlers that have failed to return after their context was cancelled.
+//   - semel.consumer.paused{cause,consumer}: 1 while the consumer has stopped receiving messages. The cause label gives the reason.
 //   - semel.consumer.blocked_keys{consumer}: Keys blocked by a failed message or a dead letter.
-//   - semel.consumer.batches{consumer}: Transactions of more than one message.
-//   - semel.consumer.batched_messages{consumer}: Messages in batches.
+//   - semel.consumer.batches{consumer}: Batches, which are transactions that handle more than one message.
+//   - semel.consumer.batched_messages{consumer}: Messages that were included in a batch.
 //   - semel.consumer.undone_batches{consumer}: Batches that were rolled back.
-//   - semel.relay.published_events{aggregate_type}: Events confirmed by the broker and recorded.
-//   - semel.relay.failed_attempts{aggregate_type}: Failed attempts to publish, excluding outages.
-//   - semel.relay.quarantined_events{aggregate_type}: Events put into quarantine.
-//   - semel.relay.outages: Attempts that found the broker unavailable.
-//   - semel.relay.lost_leases: Leases that another relay took over.
-//   - semel.relay.purge_failing: 1 if the last purge or archiving failed.
-//   - semel.breaker.state{breaker,state}: Number of breakers with this name that are in this state. If the name is unique, the value is 1 or 0.
-//   - semel.breaker.calls{breaker}: Calls that the breaker allowed.
-//   - semel.breaker.failed_calls{breaker}: Calls that the breaker allowed and that failed.
+//   - semel.relay.published_events{aggregate_type}: Events confirmed by the broker and recorded as published.
+//   - semel.relay.failed_attempts{aggregate_type}: Failed publish attempts, excluding those caused by outages.
+//   - semel.relay.quarantined_events{aggregate_type}: Events that the relay has quarantined.
+//   - semel.relay.outages: Publish attempts that failed because the broker was unavailable.
+//   - semel.relay.lost_leases: Leases on outbox shards that this relay lost to another relay.
+//   - semel.relay.purge_failing: 1 if the relay's most recent attempt to purge or archive old events failed.
+//   - semel.breaker.state{breaker,state}: Number of circuit breakers in each state. If only one breaker has this name, the value is 1 for its current state and 0 for the others.
+//   - semel.breaker.calls{breaker}: Calls that the breaker let through.
+//   - semel.breaker.failed_calls{breaker}: Calls that failed after the breaker let them through.
 //   - semel.breaker.rejected_calls{breaker}: Calls that the breaker rejected.
-//   - semel.breaker.rate_limited_calls{breaker}: Calls that the breaker allowed and that hit a rate limit.
-//   - semel.breaker.openings{breaker}: Times that the breaker opened.
-//   - semel.backlog.up{table}: 1 if the table was read, 0 if the read failed.
-//   - semel.backlog.truncated{table}: 1 if Semel stopped counting this table's rows at its limit.
-//   - semel.backlog.dead_letters{consumer}: Open dead letters.
-//   - semel.backlog.stored_messages{consumer,state}: Messages in the inbox.
-//   - semel.timers.scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.
-//   - semel.backlog.stored_age{consumer}: Age of the oldest stored message. Covers all parked messages, and the first 10,000 ready and delayed messages.
-//   - semel.backlog.ready_age{consumer}: Longest time that a stored message has waited for a worker.
-//   - semel.backlog.events{state}: Unpublished events.
+//   - semel.breaker.rate_limited_calls{breaker}: Calls that hit a rate limit after the breaker let them through.
+//   - semel.breaker.openings{breaker}: Number of times the breaker has opened.
+//   - semel.backlog.up{table}: 1 if Semel read this table's backlog metrics successfully, 0 if the read failed.
+//   - semel.backlog.truncated{table}: 1 if this table's metrics are incomplete, for example because it has too many rows to count.
+//   - semel.backlog.dead_letters{consumer}: Open dead letters, which are waiting to be replayed or discarded.
+//   - semel.backlog.stored_messages{consumer,state}: Messages in the inbox, by state.
+//   - semel.timers.scheduled{consumer}: Timers that are not yet due, counted up to 100,000. These timers are not included in the backlog.
+//   - semel.backlog.stored_age{consumer}: Age of the oldest message in the inbox. Semel checks all parked messages (dead letters that block their key), but only the first 10,000 ready and the first 10,000 delayed messages.
+//   - semel.backlog.ready_age{consumer}: Longest current wait for a worker among the messages that are ready in the inbox.
+//   - semel.backlog.events{state}: Unpublished events in the outbox, by state.
 //   - semel.backlog.event_age{state}: Age of the oldest unpublished event.
-//   - semel.backlog.unknown_calls{consumer}: Calls with an unknown outcome.
-//   - semel.backlog.losses{consumer}: Losses of database commits that are waiting for an operator's decision.
-//   - semel.backlog.deleted_records{consumer,topic}: Number of offsets that Kafka deleted before they were read. They are reported until an operator accepts their loss.
-//   - semel.concerns{kind,subject}: 1 while this issue requires action.
-//   - semel.backlog.consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
-//   - semel.backlog.broker_lag{consumer}: Messages waiting in the broker, as a running consumer last counted them.
-//   - semel.consumer.refused_webhooks{consumer,status}: Webhook requests that did not get status 200.
-//   - semel.api.requests{api,outcome}: Requests to an API with idempotency keys, by outcome.
+//   - semel.backlog.unknown_calls{consumer}: Provider calls whose outcome is unknown.
+//   - semel.backlog.losses{consumer}: Incidents of lost database commits that are awaiting an operator's decision.
+//   - semel.backlog.deleted_records{consumer,topic}: Records that Kafka deleted before the consumer read them, counted by offset. They are reported until an operator accepts the loss.
+//   - semel.concerns{kind,subject}: 1 for each issue that currently requires action from an operator.
+//   - semel.backlog.consumer_up{consumer}: 1 if at least one process is running this consumer, 0 if all have stopped.
+//   - semel.backlog.broker_lag{consumer}: Messages waiting in the broker, as last reported by a running consumer.
+//   - semel.consumer.refused_webhooks{consumer,status}: Webhook requests answered with a status other than 200.
+//   - semel.api.requests{api,outcome}: Requests to your APIs that use idempotency keys, by outcome.
 package otel

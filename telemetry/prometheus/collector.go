@@ -44,7 +44,7 @@ func New(cfg Config) (*Collector, error) {
 		return nil, fmt.Errorf("create Prometheus collector: %w", err)
 	}
 	c := &Collector{backlog: backlog, duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "semel_consumer_duration_seconds", Help: "Time from when a worker first starts a message until the message has an outcome.", Buckets: buckets,
+		Name: "semel_consumer_duration_seconds", Help: "Time taken to handle a message, from when a worker first picks it up until its outcome is known.", Buckets: buckets,
 	}, []string{"consumer", "outcome"})}
 	for _, d := range metrics.Catalogue() {
 		c.families = append(c.families, familyOf(d))

@@ -60,7 +60,7 @@ func TestCollector_Duration(t *testing.T) {
 	}
 
 	require.NoError(t, testutil.CollectAndCompare(c, strings.NewReader(`
-# HELP semel_consumer_duration_seconds Time from when a worker first starts a message until the message has an outcome.
+# HELP semel_consumer_duration_seconds Time taken to handle a message, from when a worker first picks it up until its outcome is known.
 # TYPE semel_consumer_duration_seconds histogram
 semel_consumer_duration_seconds_bucket{consumer="shipping",outcome="processed",le="1"} 1
 semel_consumer_duration_seconds_bucket{consumer="shipping",outcome="processed",le="+Inf"} 2
@@ -82,7 +82,7 @@ func TestCollector_ExhaustedPool(t *testing.T) {
 	require.NoError(t, err)
 
 	require.NoError(t, testutil.CollectAndCompare(c, strings.NewReader(`
-# HELP semel_backlog_up 1 if the table was read, 0 if the read failed.
+# HELP semel_backlog_up 1 if Semel read this table's backlog metrics successfully, 0 if the read failed.
 # TYPE semel_backlog_up gauge
 semel_backlog_up{table="calls"} 0
 semel_backlog_up{table="concerns"} 0

@@ -11,23 +11,23 @@ import (
 
 // Config holds the optional settings of a [Collector]. The zero value is ready to use.
 type Config struct {
-	// Backlog, if set, is the pool through which each scrape reads the backlogs from the database.
-	// The pool's role needs the privileges that "semel migrate grants -operator" prints. The
-	// collector uses one connection at a time. Defaults to no backlog metrics.
+	// Backlog, if set, is the connection pool used to read backlog metrics from the database on
+	// each scrape. The pool's role needs the privileges that "semel migrate grants -operator"
+	// prints. The collector uses one connection at a time. Defaults to no backlog metrics.
 	Backlog *pgxpool.Pool
 
 	// Schema is the schema that holds Semel's tables. Defaults to "semel".
 	Schema string
 
-	// Timeout limits the time for reading all backlogs, including the wait for a connection. Keep
-	// it below the scrape_timeout of Prometheus. Defaults to 5 s.
+	// Timeout is the time limit for reading all backlog metrics, including the wait for a
+	// connection. Keep it below the scrape_timeout of Prometheus. Defaults to 5 s.
 	Timeout time.Duration
 
-	// Buckets are the increasing upper bounds of the duration histogram, in seconds.
-	// Defaults to 15 bounds from 1 ms to 60 s.
+	// Buckets are the upper bounds of the duration histogram's buckets, in seconds and in
+	// increasing order. Defaults to 15 buckets from 1 ms to 60 s.
 	Buckets []float64
 
-	// Logger receives a warning when reading a table begins to fail. Defaults to [slog.Default].
+	// Logger receives a warning when reads from a table start failing. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

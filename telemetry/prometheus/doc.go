@@ -25,48 +25,48 @@
 // A metric whose name ends in _total is a counter. The duration is a histogram, and all other
 // metrics are gauges.
 //
-//   - semel_consumer_duration_seconds{consumer,outcome}: Time from when a worker first starts a message until the message has an outcome.
-//   - semel_consumer_messages_total{consumer,outcome}: Messages by outcome.
-//   - semel_consumer_failed_attempts_total{consumer}: Failed attempts.
-//   - semel_consumer_dead_letters_total{consumer,reason}: Dead letters written.
-//   - semel_consumer_reruns_total{consumer}: Runs repeated after a deadlock or a serialization failure.
-//   - semel_consumer_running{consumer}: Running handlers.
-//   - semel_consumer_waiting{consumer}: Messages in memory that are waiting for their key, a worker or a retry.
-//   - semel_consumer_stuck{consumer}: Handlers that are ignoring their cancelled context.
-//   - semel_consumer_paused{cause,consumer}: 1 while the consumer has stopped receiving messages for this cause.
+//   - semel_consumer_duration_seconds{consumer,outcome}: Time taken to handle a message, from when a worker first picks it up until its outcome is known.
+//   - semel_consumer_messages_total{consumer,outcome}: Number of messages by outcome, such as processed, duplicate or dead.
+//   - semel_consumer_failed_attempts_total{consumer}: Failed attempts to handle a message.
+//   - semel_consumer_dead_letters_total{consumer,reason}: Dead letters created, by reason.
+//   - semel_consumer_reruns_total{consumer}: Handler runs that were repeated after a deadlock or serialization failure.
+//   - semel_consumer_running{consumer}: Handlers currently running.
+//   - semel_consumer_waiting{consumer}: Messages waiting in memory for a worker, a retry, or an earlier message with the same key.
+//   - semel_consumer_stuck{consumer}: Handlers that have failed to return after their context was cancelled.
+//   - semel_consumer_paused{cause,consumer}: 1 while the consumer has stopped receiving messages. The cause label gives the reason.
 //   - semel_consumer_blocked_keys{consumer}: Keys blocked by a failed message or a dead letter.
-//   - semel_consumer_batches_total{consumer}: Transactions of more than one message.
-//   - semel_consumer_batched_messages_total{consumer}: Messages in batches.
+//   - semel_consumer_batches_total{consumer}: Batches, which are transactions that handle more than one message.
+//   - semel_consumer_batched_messages_total{consumer}: Messages that were included in a batch.
 //   - semel_consumer_undone_batches_total{consumer}: Batches that were rolled back.
-//   - semel_relay_published_events_total{aggregate_type}: Events confirmed by the broker and recorded.
-//   - semel_relay_failed_attempts_total{aggregate_type}: Failed attempts to publish, excluding outages.
-//   - semel_relay_quarantined_events_total{aggregate_type}: Events put into quarantine.
-//   - semel_relay_outages_total: Attempts that found the broker unavailable.
-//   - semel_relay_lost_leases_total: Leases that another relay took over.
-//   - semel_relay_purge_failing: 1 if the last purge or archiving failed.
-//   - semel_breaker_state{breaker,state}: Number of breakers with this name that are in this state. If the name is unique, the value is 1 or 0.
-//   - semel_breaker_calls_total{breaker}: Calls that the breaker allowed.
-//   - semel_breaker_failed_calls_total{breaker}: Calls that the breaker allowed and that failed.
+//   - semel_relay_published_events_total{aggregate_type}: Events confirmed by the broker and recorded as published.
+//   - semel_relay_failed_attempts_total{aggregate_type}: Failed publish attempts, excluding those caused by outages.
+//   - semel_relay_quarantined_events_total{aggregate_type}: Events that the relay has quarantined.
+//   - semel_relay_outages_total: Publish attempts that failed because the broker was unavailable.
+//   - semel_relay_lost_leases_total: Leases on outbox shards that this relay lost to another relay.
+//   - semel_relay_purge_failing: 1 if the relay's most recent attempt to purge or archive old events failed.
+//   - semel_breaker_state{breaker,state}: Number of circuit breakers in each state. If only one breaker has this name, the value is 1 for its current state and 0 for the others.
+//   - semel_breaker_calls_total{breaker}: Calls that the breaker let through.
+//   - semel_breaker_failed_calls_total{breaker}: Calls that failed after the breaker let them through.
 //   - semel_breaker_rejected_calls_total{breaker}: Calls that the breaker rejected.
-//   - semel_breaker_rate_limited_calls_total{breaker}: Calls that the breaker allowed and that hit a rate limit.
-//   - semel_breaker_openings_total{breaker}: Times that the breaker opened.
-//   - semel_backlog_up{table}: 1 if the table was read, 0 if the read failed.
-//   - semel_backlog_truncated{table}: 1 if Semel stopped counting this table's rows at its limit.
-//   - semel_backlog_dead_letters{consumer}: Open dead letters.
-//   - semel_backlog_stored_messages{consumer,state}: Messages in the inbox.
-//   - semel_timers_scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.
-//   - semel_backlog_stored_age_seconds{consumer}: Age of the oldest stored message. Covers all parked messages, and the first 10,000 ready and delayed messages.
-//   - semel_backlog_ready_age_seconds{consumer}: Longest time that a stored message has waited for a worker.
-//   - semel_backlog_events{state}: Unpublished events.
+//   - semel_breaker_rate_limited_calls_total{breaker}: Calls that hit a rate limit after the breaker let them through.
+//   - semel_breaker_openings_total{breaker}: Number of times the breaker has opened.
+//   - semel_backlog_up{table}: 1 if Semel read this table's backlog metrics successfully, 0 if the read failed.
+//   - semel_backlog_truncated{table}: 1 if this table's metrics are incomplete, for example because it has too many rows to count.
+//   - semel_backlog_dead_letters{consumer}: Open dead letters, which are waiting to be replayed or discarded.
+//   - semel_backlog_stored_messages{consumer,state}: Messages in the inbox, by state.
+//   - semel_timers_scheduled{consumer}: Timers that are not yet due, counted up to 100,000. These timers are not included in the backlog.
+//   - semel_backlog_stored_age_seconds{consumer}: Age of the oldest message in the inbox. Semel checks all parked messages (dead letters that block their key), but only the first 10,000 ready and the first 10,000 delayed messages.
+//   - semel_backlog_ready_age_seconds{consumer}: Longest current wait for a worker among the messages that are ready in the inbox.
+//   - semel_backlog_events{state}: Unpublished events in the outbox, by state.
 //   - semel_backlog_event_age_seconds{state}: Age of the oldest unpublished event.
-//   - semel_backlog_unknown_calls{consumer}: Calls with an unknown outcome.
-//   - semel_backlog_losses{consumer}: Losses of database commits that are waiting for an operator's decision.
-//   - semel_backlog_deleted_records{consumer,topic}: Number of offsets that Kafka deleted before they were read. They are reported until an operator accepts their loss.
-//   - semel_concerns{kind,subject}: 1 while this issue requires action.
-//   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
-//   - semel_backlog_broker_lag{consumer}: Messages waiting in the broker, as a running consumer last counted them.
-//   - semel_consumer_refused_webhooks_total{consumer,status}: Webhook requests that did not get status 200.
-//   - semel_api_requests_total{api,outcome}: Requests to an API with idempotency keys, by outcome.
+//   - semel_backlog_unknown_calls{consumer}: Provider calls whose outcome is unknown.
+//   - semel_backlog_losses{consumer}: Incidents of lost database commits that are awaiting an operator's decision.
+//   - semel_backlog_deleted_records{consumer,topic}: Records that Kafka deleted before the consumer read them, counted by offset. They are reported until an operator accepts the loss.
+//   - semel_concerns{kind,subject}: 1 for each issue that currently requires action from an operator.
+//   - semel_backlog_consumer_up{consumer}: 1 if at least one process is running this consumer, 0 if all have stopped.
+//   - semel_backlog_broker_lag{consumer}: Messages waiting in the broker, as last reported by a running consumer.
+//   - semel_consumer_refused_webhooks_total{consumer,status}: Webhook requests answered with a status other than 200.
+//   - semel_api_requests_total{api,outcome}: Requests to your APIs that use idempotency keys, by outcome.
 //
 // The labels have these values:
 //
@@ -108,8 +108,9 @@
 //
 // A concern is an issue that requires action by an operator. The console shows such issues under
 // "Action required", and they make "semel check" fail. The metric semel_concerns has one series for
-// each of them, which disappears when the issue is resolved. Its label subject is a consumer's
-// name, or "outbox". If semel_backlog_up{table="concerns"} is 0, some concerns may be missing.
+// each of them, which disappears when the issue is resolved. Its subject label is a consumer's
+// name, "outbox" or "database". If semel_backlog_up{table="concerns"} is 0, some concerns may be
+// missing.
 //
 // A consumer has no series in semel_backlog_consumer_up if it is retired, if it records no
 // activity, or if it never calls Run or Work. It has a series in semel_backlog_broker_lag only

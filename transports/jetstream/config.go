@@ -28,24 +28,25 @@ type SourceConfig struct {
 	// of addresses.
 	URL string
 
-	// Stream and Consumer identify a durable pull consumer, which must already exist. All replicas
-	// of your service share that JetStream consumer.
+	// Stream and Consumer are the names of the stream and its durable pull consumer, which must
+	// already exist. All instances of your service share that JetStream consumer.
 	Stream, Consumer string
 
-	// Ordered declares that the JetStream consumer's MaxAckPending is 1, which Strict ordering
-	// requires. Run verifies this. JetStream then delivers only one message at a time, however many
-	// replicas you run.
+	// Ordered declares that the JetStream consumer's MaxAckPending is 1, as required for Strict
+	// ordering. Run verifies this. JetStream then delivers only one message at a time, however many
+	// instances of your service you run.
 	Ordered bool
 
-	// FallBackToPosition makes Semel identify a message that has no id by its position in the
-	// stream. The source then sets Origin.Position, which consists of the stream, the sequence
+	// FallBackToPosition uses a message's position in the stream to identify it if the message has
+	// no id. The source then sets Origin.Position, which consists of the stream, the sequence
 	// number and the time at which the message was stored. If a producer sends a message again, the
 	// copy has a new position, and is processed again. By default, a message without an id becomes
 	// a dead letter.
 	FallBackToPosition bool
 
 	// Prefetch is the maximum number of unacknowledged messages in this source, from 1 to 10,000.
-	// The JetStream consumer's MaxAckPending limits the total for all replicas. Defaults to 200.
+	// The JetStream consumer's MaxAckPending limits the total for all instances of your service.
+	// Defaults to 200.
 	Prefetch int
 
 	// Logger receives the source's log messages. Defaults to [slog.Default].
@@ -80,11 +81,11 @@ type PublisherConfig struct {
 	URL string
 
 	// Subject is the subject to which all messages are published. It must belong to a stream. It
-	// can have at most 3,000 bytes, must not contain spaces or wildcards, and must not begin with
-	// "$".
+	// can be at most 3,000 bytes long, must not contain spaces or wildcards, and must not begin
+	// with "$".
 	Subject string
 
-	// SubjectOf returns the subject of each message. It must be safe for concurrent use,
+	// SubjectOf returns the subject to publish each message to. It must be safe for concurrent use,
 	// and must not change the message.
 	SubjectOf func(*handler.Message) string
 }

@@ -18,42 +18,42 @@ const (
 
 // SourceConfig configures a [Source]. Group and Topics are required.
 type SourceConfig struct {
-	// Group is the Kafka consumer group, which all processes of one consumer share. To detect that
-	// the database has lost commits, the source also uses a second group, whose name has the suffix
-	// ".semel".
+	// Group is the Kafka consumer group, shared by all processes that run the consumer. To detect
+	// that the database has lost commits, the source also uses a second group, whose name has the
+	// suffix ".semel".
 	Group string
 
 	// Topics are the topics to consume.
 	Topics []string
 
-	// DrainTimeout is how long the source waits for the deliveries of a revoked partition before it
-	// releases the partition. It must be at most three quarters of the rebalance timeout, because
-	// the group would otherwise remove this member. Defaults to 30 seconds, or to three quarters of
-	// the rebalance timeout if that is less.
+	// DrainTimeout is how long the source waits for in-flight messages from a revoked partition
+	// before releasing the partition. It must be at most three quarters of the rebalance timeout,
+	// because the group would otherwise remove this member. Defaults to 30 seconds or three
+	// quarters of the rebalance timeout, whichever is shorter.
 	DrainTimeout time.Duration
 
-	// WindowRecords and WindowBytes limit the number and the size of the records that this source
-	// has fetched but not yet committed. Each partition has an equal share of these limits. The
-	// source stops fetching a partition when it reaches either limit, and resumes when it is down
-	// to half of both. They default to 10,000 records and 64 MB.
+	// WindowRecords and WindowBytes are the limits on the number and total size of records that
+	// this source has fetched but not yet committed. Each partition has an equal share of these
+	// limits. The source stops fetching a partition when it reaches either limit, and resumes when
+	// usage falls to half of both limits. They default to 10,000 records and 64 MB.
 	//
 	// WindowRecords also determines how many records are marked as redelivered after a crash, so
 	// use the same value in all processes of a group.
 	WindowRecords int
 	WindowBytes   int64
 
-	// AutoRecover makes the source read the affected records again as soon as it detects that the
-	// consumer's database has lost commits. Their handlers then write their events and make their
-	// calls again. If one process has this setting, it applies to the whole group. An operator must
-	// still decide if a topic has a new id, and the source cannot tell whether the topic was
-	// recreated.
+	// AutoRecover makes the source automatically reread the affected records when it detects that
+	// the database has lost commits, for example in a failover. The handlers for those records then
+	// write their events and make their calls again. If any process has this setting, it applies to
+	// the whole group. An operator must still intervene if a topic's id has changed and the source
+	// cannot tell whether the topic was recreated.
 	//
 	// By default, the source pauses until an operator runs "semel recover".
 	AutoRecover bool
 
-	// Buckets restricts the source to the records that belong to its database, if several databases
-	// share the topics. The range of buckets is also appended to the name of the Group. By default,
-	// the source delivers every record.
+	// Buckets restricts the source to the records that belong to its own database when several
+	// databases share the same topics. The range of buckets is also appended to the name of the
+	// Group. By default, the source delivers every record.
 	Buckets *Buckets
 
 	// Logger receives the source's log messages. Defaults to [slog.Default].

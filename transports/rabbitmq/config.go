@@ -30,15 +30,14 @@ type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // SourceConfig configures a [Source]. URL and Queue are required.
 //
-// The other usual fields are [SourceConfig.Declare], to create the queue, and
+// Other commonly used fields are [SourceConfig.Declare], to create the queue, and
 // [SourceConfig.SingleActiveConsumer] or [SourceConfig.Exclusive], to keep its messages in order.
 type SourceConfig struct {
 	// --- The queue and its consumer ---
 
-	// URL is the address of the broker, in the form amqp://user:password@host:port/vhost, or with
-	// amqps for TLS. It can list several nodes, as in amqp://user:password@a,b,c/vhost. See
-	// "Several nodes" in the package documentation. The URL never appears in a log message or an
-	// error.
+	// URL is the broker's address, in the form amqp://user:password@host:port/vhost (use amqps for
+	// TLS). It can list several nodes, as in amqp://user:password@a,b,c/vhost. See "Several nodes"
+	// in the package documentation. The URL never appears in a log message or an error.
 	URL string
 
 	// Queue is the queue to consume. It must be durable, and must be neither exclusive nor
@@ -47,9 +46,8 @@ type SourceConfig struct {
 	// documentation.
 	Queue string
 
-	// Declare, if set, declares the queue, the exchange and the bindings each time that the source
-	// opens a channel. The function must not keep the channel. By default, the queue must already
-	// exist.
+	// Declare, if set, declares the queue, exchange and bindings whenever the source opens a
+	// channel. The function must not keep the channel. By default, the queue must already exist.
 	Declare func(ch *amqp.Channel) error
 
 	// Prefetch is the maximum number of unacknowledged deliveries, from 1 to
@@ -73,23 +71,23 @@ type SourceConfig struct {
 	// warning.
 	SingleActiveConsumer bool
 
-	// ConsumerTag is the consumer's name in the broker's management UI. It can have at most 255
-	// bytes. Defaults to "semel-" followed by a random suffix.
+	// ConsumerTag is the consumer's name in the broker's management UI. It can be at most 255 bytes
+	// long. Defaults to "semel-" followed by a random suffix.
 	ConsumerTag string
 
 	// --- Shutdown, pauses and redeliveries ---
 
-	// DrainTimeout is how long Run waits for the deliveries in progress after its context has been
+	// DrainTimeout is how long Run waits for in-flight deliveries after its context has been
 	// cancelled. A negative value means no limit. Defaults to 40 s. That leaves enough time for the
 	// consumer's own DrainTimeout and WatchdogGrace to expire first.
 	DrainTimeout time.Duration
 
-	// HoldTime is how long the source keeps the prefetched messages of a quorum queue while the
-	// consumer is paused. Keeping them is called a hold. When the time is up, the source returns
-	// the messages to the broker, which counts each return towards its delivery limit. If the value
-	// is negative, every pause returns the messages immediately. Defaults to 5 minutes, or to 1
-	// minute for a source that keeps messages in order. The shorter time is used because the
-	// standby of such a source receives no messages during a hold.
+	// HoldTime is how long the source holds on to messages prefetched from a quorum queue while the
+	// consumer is paused. This period is called a hold. When it ends, the source returns the
+	// messages to the broker, and each return counts towards the queue's delivery limit. If the
+	// value is negative, the messages are returned as soon as the consumer pauses. Defaults to 5
+	// minutes, or to 1 minute for a source that preserves order. The time is shorter for such a
+	// source because its standby receives no messages during a hold.
 	//
 	// The consumer can interrupt a pause to test a dependency in its Config.Gates, and the next
 	// pause then begins a new hold. Only HoldAge limits such a series of holds.
@@ -99,10 +97,10 @@ type SourceConfig struct {
 	// negative, that limit is 1 minute.
 	HoldTime time.Duration
 
-	// HoldAge is the age of the oldest unacknowledged delivery at which a paused source returns its
-	// messages to the broker. It does not matter whether that delivery's handler has started. Keep
-	// the value below the broker's consumer timeout, which is 30 minutes by default. It must not be
-	// negative. Defaults to 15 minutes.
+	// HoldAge is the maximum age that an unacknowledged delivery can reach before a paused source
+	// returns its messages to the broker. The limit applies whether or not the delivery's handler
+	// has started. Keep the value below the broker's consumer timeout, which is 30 minutes by
+	// default. It must not be negative. Defaults to 15 minutes.
 	HoldAge time.Duration
 
 	// StoreAfter is the x-delivery-count at which Semel stores a message in the inbox table and
@@ -116,15 +114,15 @@ type SourceConfig struct {
 
 	// --- Connection and logging ---
 
-	// ConnectTimeout limits the total time for connecting to one node, including TLS and the AMQP
+	// ConnectTimeout is the timeout for connecting to a single node, including TLS and the AMQP
 	// handshake. Defaults to 10 s.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout limits each request and each write to the broker. After a timeout, the source
-	// closes the connection. Defaults to 10 s.
+	// RequestTimeout is the timeout for each request or write to the broker. After a timeout, the
+	// source closes the connection. Defaults to 10 s.
 	RequestTimeout time.Duration
 
-	// AMQP contains the options of the client library, such as TLS, SASL, the frame size and the
+	// AMQP contains options for the AMQP client library, such as TLS, SASL, frame size and
 	// heartbeat. The heartbeat is 10 s unless you set it. The fields Dial and Recovery must be nil,
 	// because this package manages the socket and reconnects by itself.
 	AMQP amqp.Config
@@ -180,30 +178,29 @@ func (c SourceConfig) link() link {
 
 // PublisherConfig configures a [Publisher]. URL is required.
 //
-// The other usual fields are [PublisherConfig.Exchange] and [PublisherConfig.Declare].
+// Other commonly used fields are [PublisherConfig.Exchange] and [PublisherConfig.Declare].
 type PublisherConfig struct {
 	// --- Destination ---
 
-	// URL is the address of the broker, in the form amqp://user:password@host:port/vhost, or with
-	// amqps for TLS. It can list several nodes, as in amqp://user:password@a,b,c/vhost. See
-	// "Several nodes" in the package documentation. The URL never appears in a log message or an
-	// error.
+	// URL is the broker's address, in the form amqp://user:password@host:port/vhost (use amqps for
+	// TLS). It can list several nodes, as in amqp://user:password@a,b,c/vhost. See "Several nodes"
+	// in the package documentation. The URL never appears in a log message or an error.
 	URL string
 
 	// Exchange is the exchange to which messages are published. Defaults to the broker's default
 	// exchange, which routes by queue name.
 	Exchange string
 
-	// ExchangeOf, if set, returns the exchange for each message, and is used instead of Exchange.
-	// To have one exchange for each aggregate type, use outbox.AggregateType. The function must be
-	// safe for concurrent use, and must not change the message.
+	// ExchangeOf, if set, returns the exchange for each message, as an alternative to a fixed
+	// Exchange. To have one exchange for each aggregate type, use outbox.AggregateType. The
+	// function must be safe for concurrent use, and must not change the message.
 	ExchangeOf func(*handler.Message) string
 
 	// RoutingKey returns the routing key for a message. Defaults to the message's type. The
 	// function must be safe for concurrent use, and must not change the message.
 	RoutingKey func(*handler.Message) string
 
-	// Declare, if set, declares exchanges, queues and bindings each time that the publisher opens a
+	// Declare, if set, declares exchanges, queues and bindings whenever the publisher opens a
 	// channel. By default, the exchanges must already exist.
 	//
 	// If an exchange or a queue already exists with a different type or different arguments, the
@@ -217,24 +214,23 @@ type PublisherConfig struct {
 	// wait. Defaults to 500.
 	Window int
 
-	// MaxPayload is the size of the largest payload that the publisher sends, in bytes. A larger
-	// message fails permanently without being sent. If the broker's max_message_size is lower, a
-	// message above that size also fails permanently, but only after it has been sent. Defaults to
-	// 16 MB.
+	// MaxPayload is the maximum payload size that the publisher sends, in bytes. A larger message
+	// fails permanently without being sent. If the broker's max_message_size is lower, a message
+	// above that size also fails permanently, but only after it has been sent. Defaults to 16 MB.
 	MaxPayload int
 
 	// --- Connection and logging ---
 
-	// ConnectTimeout limits the total time for connecting to one node, including TLS and the AMQP
+	// ConnectTimeout is the timeout for connecting to a single node, including TLS and the AMQP
 	// handshake. Defaults to 10 s.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout limits each request, each write, and the wait for the next confirmation. After
-	// a timeout, the publisher closes the connection. The timeout is suspended while the broker is
-	// blocking publishers. Defaults to 10 s.
+	// RequestTimeout is the timeout for each request or write, and for waiting for the next
+	// confirmation. After a timeout, the publisher closes the connection. The timeout is suspended
+	// while the broker is blocking publishers. Defaults to 10 s.
 	RequestTimeout time.Duration
 
-	// AMQP contains the options of the client library. See [SourceConfig.AMQP].
+	// AMQP contains options for the AMQP client library. See [SourceConfig.AMQP].
 	AMQP amqp.Config
 
 	// Dial replaces the plain TCP dialler, for example to connect through a proxy. It receives the

@@ -25,7 +25,8 @@ const maxPrefetch = 10_000
 
 // SourceConfig configures a [Source]. QueueURL is required.
 type SourceConfig struct {
-	// QueueURL is the queue to consume, which must exist. The URL of a FIFO queue ends in ".fifo".
+	// QueueURL is the URL of an existing queue to consume from. The URL of a FIFO queue ends in
+	// ".fifo".
 	QueueURL string
 
 	// UnwrapSNS makes the source remove the JSON envelope that an SNS subscription adds when raw
@@ -41,10 +42,10 @@ type SourceConfig struct {
 	// stored with its envelope, a replay does not remove the envelope.
 	UnwrapSNS bool
 
-	// UnwrapEventBridge makes the source remove the envelope of an EventBridge event, even inside
-	// an SNS envelope that UnwrapSNS has removed. The event's detail becomes the payload. Its id,
-	// detail-type, source and time are used unless the message's headers provide those fields. Its
-	// account, region, resources and replay-name become the headers eventbridge-account,
+	// UnwrapEventBridge makes the source remove the EventBridge envelope from each event, after
+	// removing any SNS envelope if UnwrapSNS is set. The event's detail becomes the payload. Its
+	// id, detail-type, source and time are used unless the message's headers provide those fields.
+	// Its account, region, resources and replay-name become the headers eventbridge-account,
 	// eventbridge-region, eventbridge-resource and eventbridge-replay-name. All other fields are
 	// dropped.
 	//
@@ -55,15 +56,15 @@ type SourceConfig struct {
 	// body that is not such an event is left unchanged.
 	UnwrapEventBridge bool
 
-	// FallBackToMessageID makes Semel identify a message that has no other id by the MessageId from
-	// SQS. That id changes after a redrive from a dead-letter queue, and when a producer sends the
-	// message again, so such a duplicate is processed again. By default, a message without an id
-	// becomes a dead letter.
+	// FallBackToMessageID uses the SQS MessageId to identify a message that has no other id. That
+	// id changes after a redrive from a dead-letter queue, and when a producer sends the message
+	// again, so such a duplicate is processed again. By default, a message without an id becomes a
+	// dead letter.
 	FallBackToMessageID bool
 
 	// Prefetch is the maximum number of received messages that the source keeps at a time, from 1
-	// to 10,000. Each message can have up to 1 MiB. While the queue has a backlog, the source runs
-	// one concurrent receive request for every 20 messages of Prefetch. Defaults to 200.
+	// to 10,000. Each message can be up to 1 MiB in size. While the queue has a backlog, the source
+	// runs one concurrent receive request for every 20 messages of Prefetch. Defaults to 200.
 	Prefetch int
 
 	// WaitTime is the duration of a long poll, in whole seconds from 1 to 20. An idle source makes
@@ -95,19 +96,19 @@ func (c SourceConfig) validate() error {
 
 // PublisherConfig configures a [Publisher]. Either QueueURL or QueueURLOf must be set.
 type PublisherConfig struct {
-	// QueueURL is the queue to which all messages are sent. The URL of a FIFO queue ends in
-	// ".fifo".
+	// QueueURL is the URL of the queue to which all messages are sent. The URL of a FIFO queue ends
+	// in ".fifo".
 	QueueURL string
 
-	// QueueURLOf returns the queue of each message. It must be safe for concurrent use,
-	// and must not change the message.
+	// QueueURLOf returns the URL of the queue to send each message to. It must be safe for
+	// concurrent use, and must not change the message.
 	QueueURLOf func(*handler.Message) string
 
-	// TenantOf returns the message group for a message in a standard queue, which the fair queues
-	// of SQS use to distinguish tenants. If the result is empty, the message has no group. A result
-	// that SQS would reject is hashed, as "Wire format" in the package documentation describes for
-	// keys. The function is not called for a FIFO queue, where the group is the message's key. It
-	// must be safe for concurrent use. Defaults to no group.
+	// TenantOf returns the message group id that SQS fair queues use to identify a message's tenant
+	// in a standard queue. If the result is empty, the message has no group. A result that SQS
+	// would reject is hashed, as "Wire format" in the package documentation describes for keys. The
+	// function is not called for a FIFO queue, where the group is the message's key. It must be
+	// safe for concurrent use. Defaults to no group.
 	TenantOf func(*handler.Message) string
 }
 

@@ -18,17 +18,17 @@ var ErrRefused = errors.New("sink refuses deliveries")
 
 var errIncomplete = errors.New("delivery is not complete")
 
-// SinkConfig configures a [Sink]. The zero value takes every delivery and
-// leaves it to the test.
+// SinkConfig configures a [Sink]. With the zero value, the sink accepts every delivery and queues
+// it for the test to handle.
 type SinkConfig struct {
-	// Settle makes the sink settle each delivery before Deliver returns.
+	// Settle makes the sink settle each delivery (report it as committed) before Deliver returns.
 	Settle bool
 
-	// Limit is the number of unfinished deliveries at which Deliver blocks, as it does when a real
-	// consumer is full. Zero means no limit.
+	// Limit is the number of unfinished deliveries at which Deliver blocks, simulating a consumer
+	// that is at capacity. Zero means no limit.
 	Limit int
 
-	// Deadline limits the duration of every wait. Defaults to one minute.
+	// Deadline is the timeout for each of the sink's waiting methods. Defaults to one minute.
 	Deadline time.Duration
 }
 

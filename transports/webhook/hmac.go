@@ -11,19 +11,19 @@ import (
 	"time"
 )
 
-// HMACConfig describes a provider that signs with a shared secret and has no preset of
-// its own. Secrets and Header are required.
+// HMACConfig describes a provider that signs its webhooks with a shared secret and has no built-in
+// preset. Secrets and Header are required.
 //
 // Most providers also need [HMACConfig.Prefix] or [HMACConfig.Encoding] for the form of the signature,
 // and [HMACConfig.ID] and [HMACConfig.Type] to find the event's id and type in the body.
 type HMACConfig struct {
-	// Name is the name of the preset, which is used if [Config.Endpoint] is empty. Defaults to
-	// "hmac".
+	// Name is the preset's name, which is used as the endpoint name if [Config.Endpoint] is empty.
+	// Defaults to "hmac".
 	Name string
 
 	// --- The signature ---
 
-	// Secrets are the currently valid secrets, encoded as KeyForm specifies.
+	// Secrets are the currently valid secrets, in the encoding specified by KeyForm.
 	Secrets []string
 
 	// KeyForm is the encoding of Secrets: [Text], [Hex], [Base64] or [Base64URL].
@@ -33,19 +33,18 @@ type HMACConfig struct {
 	// Header is the name of the request header that contains the signature.
 	Header string
 
-	// Prefix is the text in front of each signature, for example "sha256=" or "v1=". Signatures
+	// Prefix is the text that precedes each signature, for example "sha256=" or "v1=". Signatures
 	// without this prefix are ignored.
 	Prefix string
 
-	// Separator is the text between the signatures, if the header can contain several. Spaces
-	// around a separator are ignored. By default, the header contains a single signature.
+	// Separator is the delimiter between signatures, if the header can contain more than one.
+	// Spaces around a separator are ignored. By default, the header contains a single signature.
 	Separator string
 
-	// Algorithm is the hash function of the HMAC. Defaults to [SHA256].
+	// Algorithm is the hash function used for the HMAC. Defaults to [SHA256].
 	Algorithm Algorithm
 
-	// Encoding is the format in which a signature is written: [Hex], [Base64] or [Base64URL].
-	// Defaults to [Hex].
+	// Encoding is the signature's encoding: [Hex], [Base64] or [Base64URL]. Defaults to [Hex].
 	Encoding Encoding
 
 	// --- The signed content and time ---
@@ -55,21 +54,21 @@ type HMACConfig struct {
 	// required. Defaults to "{body}".
 	Template string
 
-	// URL is the value of the placeholder {url}, which is your endpoint's address as you have
-	// configured it at the provider. It is never taken from the request, because proxies rewrite
-	// the request's URL.
+	// URL is your endpoint's address as registered with the provider, used for the {url}
+	// placeholder in Template. It is never taken from the request, because proxies rewrite the
+	// request's URL.
 	URL string
 
-	// TimestampHeader is the name of the header that contains the time of signing. TimestampUnit is
-	// the unit of that time, either [time.Second] or [time.Millisecond], and has no default. The
-	// placeholder {timestamp} requires both fields. It is an error to set TimestampHeader if the
-	// Template has no {timestamp}, because an unsigned time can be forged.
+	// TimestampHeader is the name of the header that contains the signed timestamp. TimestampUnit
+	// is the timestamp's unit, either [time.Second] or [time.Millisecond]. The unit has no default.
+	// The placeholder {timestamp} requires both fields. It is an error to set TimestampHeader if
+	// the Template has no {timestamp}, because an unsigned time can be forged.
 	TimestampHeader string
 	TimestampUnit   time.Duration
 
-	// TimestampPrefix is used instead of TimestampHeader if the time is a part of the signature's
-	// header. For example, if the header has the form "ts=...;h1=...", the prefix is "ts=". You
-	// must also set Separator and Prefix.
+	// TimestampPrefix is the text that precedes the timestamp, for providers that put the timestamp
+	// in the signature header. Use it instead of TimestampHeader. For example, if the header has
+	// the form "ts=...;h1=...", the prefix is "ts=". You must also set Separator and Prefix.
 	TimestampPrefix string
 
 	// --- Reading the message ---
@@ -89,8 +88,8 @@ type HMACConfig struct {
 	// signed.
 	TypeHeader string
 
-	// CloudEvents makes the preset read the id, the type and the time from a CloudEvent in binary
-	// or structured mode, instead of using IDHeader or ID. The message's id then consists of the
+	// CloudEvents makes the preset read the id, type and time from a CloudEvent in binary or
+	// structured mode, instead of using IDHeader or ID. The message's id then consists of the
 	// event's source, a space, and the event's id. In binary mode, these attributes are headers, so
 	// the signature does not cover them.
 	CloudEvents bool

@@ -26,10 +26,11 @@ const (
 	sha256WithRSA = "SHA256withRSA"
 )
 
-// PayPalConfig holds the optional settings of [PayPal]. The zero value suits a live account.
+// PayPalConfig holds the optional settings of [PayPal]. The zero value is suitable for a live
+// account.
 type PayPalConfig struct {
-	// Sandbox makes the preset accept the certificates of PayPal's sandbox in addition to the live
-	// ones.
+	// Sandbox makes the preset accept PayPal's sandbox certificates in addition to its live
+	// certificates.
 	Sandbox bool
 
 	// Client is the HTTP client that fetches PayPal's certificates. Set it to use a proxy, for
@@ -37,16 +38,17 @@ type PayPalConfig struct {
 	// [http.DefaultClient].
 	Client *http.Client
 
-	// Roots, if set, are the certificate authorities to which the chain of PayPal's certificate
-	// must lead. PayPal's file may lack the intermediate certificate, so add that certificate too.
+	// Roots, if set, are the root certificate authorities used to verify PayPal's certificate. The
+	// certificate file from PayPal might not include the intermediate certificate, so add that to
+	// the pool too.
 	//
-	// By default, the chain must lead to the system's roots, unless Client has verified the TLS
-	// connection to PayPal's host, in which case no chain is needed.
+	// By default, the system's roots are used, but chain verification is skipped if Client
+	// downloaded the certificate from PayPal over verified TLS.
 	Roots *x509.CertPool
 
-	// TestKey, if set, is a key that takes the place of PayPal's in tests. [Preset.Sign] needs it.
-	// The preset then accepts only signatures that were made with this key, and fetches no
-	// certificates.
+	// TestKey, if set, is a private key that replaces PayPal's signing key in tests. [Preset.Sign]
+	// needs it. The preset then accepts only signatures that were made with this key, and fetches
+	// no certificates.
 	TestKey *rsa.PrivateKey
 }
 

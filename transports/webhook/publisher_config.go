@@ -17,10 +17,9 @@ import (
 	"github.com/semel-go/semel/internal/provider/httpconn"
 )
 
-// PublisherConfig holds the optional settings of a [Publisher]. The zero value
-// works.
+// PublisherConfig holds the optional settings of a [Publisher]. The zero value is ready to use.
 type PublisherConfig struct {
-	// MoreSecrets are additional secrets, each of which adds another signature to every request.
+	// MoreSecrets are additional signing secrets, each of which adds a signature to every request.
 	// Use them while you rotate a secret, to sign with both the old and the new one.
 	MoreSecrets []string
 
@@ -30,31 +29,32 @@ type PublisherConfig struct {
 	// modify the message. Defaults to the message's id.
 	IdempotencyKey func(msg *handler.Message) string
 
-	// Concurrency is the maximum number of requests in progress. Further messages wait for up to
-	// half of the time that their attempt is allowed to take. A relay never exceeds this limit.
-	// Defaults to 100.
+	// Concurrency is the maximum number of concurrent requests. Additional messages wait for up to
+	// half of their attempt's timeout. A relay never exceeds this limit. Defaults to 100.
 	Concurrency int
 
-	// ConnectTimeout limits the time for connecting, and for the TLS handshake that follows. It
-	// applies only to the default Transport. Defaults to 3 seconds.
+	// ConnectTimeout is the timeout for establishing a connection, and for the TLS handshake that
+	// follows. It applies only to the default Transport. Defaults to 3 seconds.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout limits the time from the beginning of a request until its status arrives. A
-	// request may also use at most 90% of the time that remains for its attempt. That lets the
+	// RequestTimeout is the timeout from the start of a request until the response status arrives.
+	// A request may also use at most 90% of the time that remains for its attempt. That lets the
 	// publisher distinguish an endpoint that hangs from an attempt that has run out of time.
 	// Defaults to 20 seconds.
 	RequestTimeout time.Duration
 
-	// AllowPlain allows a URL with plain http for a remote host. An intermediary can then read the
+	// AllowPlain allows unencrypted http URLs for remote hosts. An intermediary can then read the
 	// events, and forge confirmations.
 	AllowPlain bool
 
-	// Transport sends the requests. Set it to use a proxy or your own certificates. It must not
-	// follow redirects or resend requests. Defaults to a transport that uses ConnectTimeout, and
-	// closes idle and unresponsive connections in the same way as package httpbreaker.
+	// Transport is the HTTP transport used to send requests. Set it to use a proxy or your own
+	// certificates. It must not follow redirects or resend requests. Defaults to a transport that
+	// applies ConnectTimeout and closes idle or unresponsive connections, like the one in package
+	// httpbreaker.
 	Transport http.RoundTripper
 
-	// Clock returns the time to sign. Defaults to [time.Now].
+	// Clock returns the current time, which is used as the signature's timestamp. Defaults to
+	// [time.Now].
 	Clock func() time.Time
 
 	// Logger receives a log message when the endpoint repeatedly rejects the signature. Defaults to
