@@ -26,12 +26,12 @@ func auditCommands() []command {
 func auditList(c *invocation) runFunc {
 	c.needsDatabase()
 	f := audit.Filter{}
-	message := c.flags.String("message", "", "only actions on the message with this `id`")
-	c.flags.StringVar(&f.EventID, "event", "", "only actions on the event with this `id`")
-	c.flags.StringVar(&f.Consumer, "consumer", "", "only actions on the consumer with this `name`, and on its messages")
-	each := c.flags.Bool("each", false, "if an action affected many messages, print a row for each message, as -json does")
+	message := c.flags.String("message", "", "show only actions on the message with this `id`")
+	c.flags.StringVar(&f.EventID, "event", "", "show only actions on the event with this `id`")
+	c.flags.StringVar(&f.Consumer, "consumer", "", "show only actions on the consumer with this `name` and on its messages")
+	each := c.flags.Bool("each", false, "print one row per message for actions that affected many messages, as -json does")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
-	c.flags.Int64Var(&f.Before, "before", 0, "show only rows with a smaller `id`, to get the next page")
+	c.flags.Int64Var(&f.Before, "before", 0, "show only rows whose `id` is lower than this value; use it to fetch the next page")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		switch {
@@ -140,7 +140,7 @@ func auditPurge(c *invocation) runFunc {
 	c.needsDatabase()
 	p := &purge{batch: 1} // only to pass p.check: the store chooses its own batch size
 	c.flags.Var((*age)(&p.older), "older", "delete audit records older than this `age`, such as 400d")
-	confirmed := c.confirmFlags("age")
+	confirmed := c.confirmFlags("cutoff age")
 	return func(ctx context.Context) error {
 		if err := p.check(c); err != nil {
 			return err

@@ -24,10 +24,10 @@ import (
 func callsCommands() []command {
 	return []command{
 		{name: "list", synopsis: " [flags]", summary: "List calls, newest first.", declare: callsList},
-		{name: "show", synopsis: " -consumer NAME MESSAGE [-step STEP] [flags]", summary: "Show the calls of one message, with their results.", declare: callsShow},
+		{name: "show", synopsis: " -consumer NAME MESSAGE [-step STEP] [flags]", summary: "Show the calls made for a message, and their results.", declare: callsShow},
 		{
 			name: "resolve", synopsis: " (-consumer NAME MESSAGE... | -group GROUP) -done | -not-done | -retry | -not-from-provider -yes [flags]",
-			summary: "Resolve calls with an unknown outcome, or correct a decision.", note: resolveNote + "\n\n" + asApplication, declare: callsResolve,
+			summary: "Resolve calls with an unknown outcome, or correct an earlier resolution.", note: resolveNote + "\n\n" + asApplication, declare: callsResolve,
 		},
 	}
 }
@@ -44,9 +44,9 @@ func callsList(c *invocation) runFunc {
 	states = append(states, allStates)
 	f := callstore.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
-	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; a call is open if its outcome is unknown, if the process that started it has exited, or if it is done but its open dead letter lacks the provider's result")
+	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; open selects calls with an unknown outcome, started calls whose process has exited, and done calls that belong to an open dead letter and have no result from the provider")
 	c.offer("state", states...)
-	c.flags.StringVar(&f.Step, "step", "", "filter by `step`")
+	c.flags.StringVar(&f.Step, "step", "", "filter by `step` name")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
@@ -144,7 +144,7 @@ func callsShow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	f := callstore.Filter{}
-	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer whose message made the calls")
+	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that made the calls")
 	c.flags.StringVar(&f.Step, "step", "", "show only the call with this `step` name")
 	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
 	return func(ctx context.Context) error {

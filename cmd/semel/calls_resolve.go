@@ -21,36 +21,42 @@ import (
 // A call has an unknown outcome if Semel cannot tell whether the provider has executed it. The operator asks
 // the provider, and records the answer, a resolution, with semel calls resolve.
 
-const resolveNote = `First ask the provider whether it executed the call. Then pass one of these flags:
+const resolveNote = `First, check with the provider whether it executed the call. Then pass one of these flags:
 
-  -done      The provider executed the call. The message continues with the result
-             in the file that you pass to -result, or without a result.
-  -not-done  The provider did not execute the call, and never will. Semel repeats
-             the call with a new idempotency key.
-  -retry     Semel repeats the call with the same idempotency key. Use this if the
-             provider detects duplicates, or if a second execution is harmless.
+  -done      The provider executed the call. If you pass a file to -result, the handler receives
+             its contents as the call's result. Otherwise, the call keeps its stored result, if
+             it has one.
+  -not-done  The provider did not execute the call, and never will. Semel repeats the call with a
+             new idempotency key.
+  -retry     Semel repeats the call with the same idempotency key. Use this flag if the provider
+             detects duplicates, or if executing the call twice is harmless.
 
-The message continues when you replay its dead letter. With -not-done or -retry, the provider may
-do the work twice. The preview warns you about this risk, and you accept it by passing -yes.
+After you resolve the call, replay the dead letter to resume processing the message. With
+-not-done or -retry, the provider might perform the operation twice. The preview warns you about
+this risk, and you accept it by passing -yes.
 
-To correct an operator's earlier decision or result, resolve the call again. You can do so until
-Semel has acted on the decision, which means that it has sent the request again, made a later call
-for the same message, or committed the message's handler. You cannot correct a decision while the
-message is being handled.
+If an operator chose the wrong flag or supplied the wrong result, resolve the call again. You
+cannot do this while the message is being handled, or after Semel has acted on the earlier
+resolution in any of these ways:
 
-You cannot overwrite a result that came from the provider. If the stored result came from
-somewhere else, such as a proxy, reject it with -not-from-provider while the message is an open
-dead letter. The preview shows the stored result. The outcome of the call then becomes unknown,
-and Semel keeps the rejected result until a new result is stored.
+  - By sending the request again.
+  - By making a later call for the same message.
+  - By committing the handler's transaction for the message.
 
-The file for -result must contain UTF-8 text, without control characters other than tab, CR and
-LF. The command removes a byte order mark and a final line break. With -exact, the handler
-receives the file's bytes unchanged. An empty file, or a file that is not text, requires -exact.
+You cannot overwrite a result that came from the provider. However, a stored result might have
+come from somewhere else, such as a proxy. You can reject that result with -not-from-provider, as
+long as the message is an open dead letter. The preview shows the stored result so that you can
+check it. Rejecting the result changes the call's outcome to unknown. Semel keeps the rejected
+result until a new one is stored.
 
-With -group, your decision applies to all unknown calls in an error group of dead letters, up to
-1,000 calls in one run. First run the command without -yes. The preview ends with a longer value
-for -group, which identifies exactly the calls in the preview. You must pass that longer value
-together with -yes, so that you do not resolve calls that have joined the group since the preview.`
+By default, the -result file must contain UTF-8 text with no control characters other than tab, CR
+and LF. The command strips any byte order mark and one trailing line break. To pass the file to
+the handler byte for byte, add -exact. This flag is required if the file is empty or is not text.
+
+Use -group to resolve all calls with an unknown outcome in a dead letter error group, up to 1,000
+calls at a time. First, run the command without -yes. The preview ends with a longer -group value
+that identifies exactly the calls it listed. Then run the command again with that value and -yes.
+This prevents you from resolving calls that were added to the group after the preview.`
 
 // maxResultFile is the maximum size of a result, in bytes.
 const maxResultFile = 1 << 20
@@ -58,15 +64,15 @@ const maxResultFile = 1 << 20
 func callsResolve(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	consumer := c.flags.String("consumer", "", "`name` of the consumer whose messages made the calls")
+	consumer := c.flags.String("consumer", "", "`name` of the consumer that made the calls")
 	var group callGroup
-	c.flags.Var(&group, "group", "resolve the unknown calls of all dead letters in this error `group`; see \"semel dlq groups\"")
+	c.flags.Var(&group, "group", "resolve the calls with an unknown outcome for all dead letters in this error `group`; see \"semel dlq groups\"")
 	step := c.flags.String("step", "", "resolve only the call with this `step` name; required if a message has several calls")
-	done := c.flags.Bool("done", false, "the provider executed the call")
-	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call, and never will")
+	done := c.flags.Bool("done", false, "record that the provider executed the call")
+	notDone := c.flags.Bool("not-done", false, "record that the provider did not execute the call and never will")
 	retry := c.flags.Bool("retry", false, "repeat the call with the same idempotency key")
-	rejected := c.flags.Bool("not-from-provider", false, "the stored result did not come from the provider: mark the outcome as unknown")
-	file := c.flags.String("result", "", "with -done: the `file` that contains the result; - reads standard input")
+	rejected := c.flags.Bool("not-from-provider", false, "reject a stored result that did not come from the provider, and mark the outcome as unknown")
+	file := c.flags.String("result", "", "with -done: read the result from this `file`; use - for standard input")
 	exact := c.flags.Bool("exact", false, "with -result: use the file's bytes unchanged, even if the file is empty or is not text")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("calls")

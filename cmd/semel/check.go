@@ -28,7 +28,7 @@ var errOver = errors.New("over a limit")
 func check(c *invocation) runFunc {
 	c.needsDatabase()
 	var maxAge age
-	c.flags.Var(&maxAge, "max-pending-age", "maximum `age` of an unpublished event that is not quarantined, such as 5m")
+	c.flags.Var(&maxAge, "max-pending-age", "maximum `age` of an unpublished event, such as 5m; quarantined events are ignored")
 	maxQuarantined := c.flags.Int64("max-quarantined", 0, "maximum number of quarantined events")
 	maxDead := c.flags.Int64("max-dead", 0, "maximum number of open dead letters")
 	maxUnowned := c.flags.Int64("max-unowned", 0, "maximum number of open dead letters without an owner")
@@ -140,10 +140,11 @@ func printComparisons(w io.Writer, results []comparison, asJSON bool) (over erro
 	return over
 }
 
-const checkNote = `If you pass no -max flag, the command checks for the same issues as the console and the alerts.
-These include failing and stopped consumers, dead letters, blocked keys and unpublished events. If
-you pass one or more -max flags, the command checks only those limits, and -json prints each
-current value next to its limit.`
+const checkNote = `By default, the command checks for the same issues as the console and the alerts. These include
+failing or stopped consumers, dead letters, blocked keys and unpublished events.
+
+If you pass one or more -max flags, the command checks only those limits. In that case, the -json
+output shows each limit along with the current value.`
 
 // errUnjudged means that a part of the state could not be read, so a problem may be hidden. Both
 // semel check and semel status return it.

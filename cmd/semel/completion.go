@@ -18,10 +18,10 @@ import (
 // This file completes command lines in a shell. "semel completion SHELL" prints a small script. On each Tab,
 // that script runs this program with completeRequest and the typed words, and [complete] prints the answer.
 
-const completionNote = `To complete the name of a consumer, the script reads the names from the database in $DATABASE_URL,
-or from the database that you have passed to -database earlier on the command line. It connects to
-nothing else. If the query fails or takes more than a second, the script suggests no names. It
-also omits names that would need quotes.`
+const completionNote = `To complete consumer names, the script queries the database specified by $DATABASE_URL, or by a
+-database flag earlier on the command line. It makes no other connections. If the query fails or
+takes more than a second, no names are suggested. Names that would have to be quoted in the shell
+are never suggested.`
 
 // completionScripts know no command and no flag. They ask the program, so they stay correct after an upgrade.
 //
@@ -44,7 +44,7 @@ func completionCommands() []command {
 func scriptCommand(shell, file, line string) command {
 	return command{
 		name: shell, summary: "Print the completion script for " + shell + ".",
-		note: fmt.Sprintf("Add this line to %s:\n  %s\nCompletion connects to the database only to read the names of consumers, and never to a broker.", file, line),
+		note: fmt.Sprintf("Add this line to %s:\n  %s\nThe script connects to the database only to read consumer names. It never connects to a broker.", file, line),
 		declare: func(c *invocation) runFunc {
 			return func(context.Context) error {
 				script, err := completionScripts.ReadFile("completions/semel." + shell)
@@ -117,7 +117,7 @@ func (c command) candidates(ctx context.Context, before []string, word string) (
 		for _, sub := range c.group {
 			all = append(all, candidate{sub.name, sub.summary})
 		}
-		return plainWord, append(all, candidate{"help", "Show the help of a command."})
+		return plainWord, append(all, candidate{"help", "Show help for a command."})
 	case before[0] == "help":
 		return c.candidates(ctx, before[1:], word)
 	}

@@ -15,68 +15,80 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const consoleNote = `Without a login, the console listens only on loopback. The address that it prints contains a
-secret token, which changes at every startup. Anyone who has that token can act under your name.
-For a team, set up a login with -users, or with -user-header and -trusted-proxies. The audit log
-then records the name of the signed-in user. The console serves only plain HTTP, so let a proxy
-terminate TLS, and pass the proxy's address as -public-url.
+const consoleNote = `If no login is configured, the console listens only on a loopback address. At startup, it prints a
+URL containing a newly generated secret token. Anyone who has this token can perform actions under
+your name.
+
+To share the console with a team, configure a login with -users, or with -user-header and
+-trusted-proxies. The audit log then records the name of the signed-in user. The console serves
+only plain HTTP, so terminate TLS at a proxy and set -public-url to the proxy's URL.
 
 Changes to the -users file take effect immediately. Sessions are kept in memory, so either run a
-single replica, or have the proxy send all requests of a browser to the same replica.
+single instance of the console or enable sticky sessions in your proxy.
 
-Actions need the application privileges, and actions on events need the relay privileges
-("semel migrate grants"). With -read-only the operator privileges are enough.
+To perform actions, the console's database role must have the application privileges. Actions on
+outbox events require the relay privileges. With -read-only, the operator privileges are
+sufficient. See "semel migrate grants".
 
-The console logs JSON to standard error, with durations in nanoseconds. On SIGTERM, it gives
-the requests in progress 5 seconds to finish.
+The console writes JSON logs to standard error, with durations in nanoseconds. On SIGTERM, it
+waits up to 5 seconds for in-flight requests to finish.
 
 The users file:
 
-Each line has the form name:hash:role, and # begins a comment. The hash must be bcrypt, with a
-cost of at most 14. A line from "htpasswd -B -C 11" works too, and has the role view until you
-append ":act". The console fails to start if a line has another kind of hash or an unknown role.
-If the file becomes invalid or disappears later, the console refuses all users and logs the cause.
+Each line has the form name:hash:role, and comments start with #. The hash must be a bcrypt hash
+with a cost of at most 14. You can also generate a line with "htpasswd -B -C 11". That user has
+the view role unless you append ":act" to the line.
 
-Removing a user or replacing a password ends that user's sessions. A session also ends after
-12 hours, when the user signs out, or when the console restarts. The flags -read-only and
--no-payloads apply to every role. You cannot combine a login with -by.
+The console fails to start if the file contains an unsupported hash or an unknown role. If the
+file becomes invalid or is deleted while the console is running, the console denies access to all
+users and logs the reason.
 
-The console limits wrong passwords:
+Removing a user or changing their password ends their sessions. A session also ends after 12
+hours, when the user signs out, or when the console restarts. The -read-only and -no-payloads
+flags apply to all roles. You cannot use -by when a login is configured.
 
-  - For one name from one address, it allows 5 guesses at once, and then one every 15 seconds.
-  - For one name from all addresses, it allows 20 guesses at once, and then one every 5 seconds.
-  - For all names together, it allows at most five guesses per second.
+The console rate-limits failed sign-in attempts:
 
-The console responds to an unknown user name in the same way, and just as quickly, as to a known
-name. Wrong guesses do not sign a user out, and a browser that has signed in before has its own
-limits. Behind a proxy, all visitors share one address, so a stranger's guesses can lock out a new
-browser until 15 seconds after the last guess.
+  - Per user name and client address: a burst of 5 attempts, then one every 15 seconds.
+  - Per user name, across all addresses: a burst of 20 attempts, then one every 5 seconds.
+  - Across all user names: at most five attempts per second.
+
+Neither the response nor its timing reveals whether a user name exists. Failed attempts do not end
+existing sessions, and browsers that have signed in before are rate-limited separately. Behind a
+proxy, all clients appear to have the same address. Someone else's failed attempts can therefore
+prevent a user from signing in with a new browser until 15 seconds after the last attempt.
 
 Behind a proxy:
 
-The console trusts -user-header only if the TCP connection comes from -trusted-proxies. It never
-reads X-Forwarded-For. It rejects a request if the header is missing, empty or repeated, or if the
-name contains a comma. Names are compared exactly. To let nginx sign users in, pass
-"-user-header X-Forwarded-User -trusted-proxies 127.0.0.1", and add this to nginx's location:
+The console trusts the header specified by -user-header only if the TCP connection comes from an
+address in -trusted-proxies. It never reads X-Forwarded-For. It rejects a request if the user
+header is missing, empty or repeated, or if the user name contains a comma. User names must match
+exactly.
+
+For example, to have nginx authenticate users, start the console with
+"-user-header X-Forwarded-User -trusted-proxies 127.0.0.1", and add these lines to the nginx
+location block:
 
   auth_basic "Semel";
   auth_basic_user_file /etc/nginx/htpasswd;
   proxy_set_header X-Forwarded-User $remote_user;
 
-Without -users, a proxy on loopback must set the Host header to the host of -public-url, to
-localhost or to a loopback address. The console responds to any other host name with status 421,
-so that other websites cannot read its pages. With a named upstream in nginx, add
+Unless you use -users, the console checks the Host header on loopback connections, to prevent
+other websites from reading its pages. A proxy that connects over loopback must therefore set this
+header to the host in -public-url, to localhost, or to a loopback address. Any other host name
+results in a 421 response. If you use a named upstream in nginx, add
 "proxy_set_header Host $host;".
 
-The proxy may strip the path prefix or keep it. If -public-url begins with https, the cookies
-have the Secure attribute. Otherwise, a console that listens beyond loopback logs a warning.
+If -public-url includes a path prefix, the proxy can either strip the prefix or forward it. If
+-public-url starts with https, cookies are set with the Secure attribute. Otherwise, the console
+logs a warning if it listens on a non-loopback address.
 
 `
 
 // serveConsole serves the operator's page until its context ends.
 func serveConsole(c *invocation) runFunc {
 	c.needsDatabase()
-	title := c.flags.String("title", "", "`text` to show on each page, to identify this installation (default the name of the database)")
+	title := c.flags.String("title", "", "`text` shown on every page to identify this installation (default: the database name)")
 	flags := declareEntrance(c)
 	monitor := declareMonitor(c)
 	return func(ctx context.Context) error {
@@ -135,12 +147,12 @@ type entranceFlags struct {
 
 func declareEntrance(c *invocation) *entranceFlags {
 	f := &entranceFlags{by: c.byFlag()}
-	c.flags.StringVar(&f.listen, "listen", "127.0.0.1:8642", "`address` to listen on; an address other than loopback requires a login; port 0 chooses a free port")
-	c.flags.StringVar(&f.publicURL, "public-url", "", "the console's `URL` in the browser, if it is behind a proxy; needs a login")
-	c.flags.StringVar(&f.users, "users", "", "require a login, with the user names and password hashes in this `file`; see \"semel passwd\"")
-	c.flags.StringVar(&f.header, "user-header", "", "let a proxy sign users in, and read the user's name from this `header`")
-	c.flags.Func("trusted-proxies", "comma-separated IP `addresses` and networks whose -user-header is trusted", appendItems(&f.proxies))
-	c.flags.Func("may-act", "with -user-header: comma-separated `names` of the users who may perform actions, or * for all users (default none: everyone is read-only)", appendItems(&f.actors))
+	c.flags.StringVar(&f.listen, "listen", "127.0.0.1:8642", "`address` to listen on; non-loopback addresses require a login; use port 0 to pick a free port")
+	c.flags.StringVar(&f.publicURL, "public-url", "", "external `URL` of the console when it runs behind a proxy; requires a login")
+	c.flags.StringVar(&f.users, "users", "", "require users to sign in, using the names and password hashes in this `file`; see \"semel passwd\"")
+	c.flags.StringVar(&f.header, "user-header", "", "delegate authentication to a proxy, and read the user name from this `header`")
+	c.flags.Func("trusted-proxies", "comma-separated IP `addresses` and networks of the proxies that are trusted to set the user header (see -user-header)", appendItems(&f.proxies))
+	c.flags.Func("may-act", "with -user-header: comma-separated `names` of the users who are allowed to perform actions, or * for all users (default: all users are read-only)", appendItems(&f.actors))
 	c.flags.BoolVar(&f.readOnly, "read-only", false, "disable all actions and hide payloads")
 	c.flags.BoolVar(&f.noPayloads, "no-payloads", false, "hide payloads")
 	return f

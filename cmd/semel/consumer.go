@@ -19,23 +19,24 @@ import (
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
-const consumerListNote = `STATE shows whether an operator has paused the consumer, and CONDITION shows whether it is running.
-The state self-paused means that the consumer has paused itself, for example because the
-database has lost commits. "semel consumer resume" does not end such a pause.`
+const consumerListNote = `The STATE column shows whether an operator has paused the consumer, and the CONDITION column shows
+whether it is running. The self-paused state means that the consumer has paused itself, for
+example because the database has lost commits. "semel consumer resume" does not resume a
+self-paused consumer.`
 
 func consumerCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List the consumers, and show whether each is running and who has paused it.", note: consumerListNote, declare: consumerList},
+		{name: "list", synopsis: " [flags]", summary: "List consumers, showing whether each one is running and who, if anyone, paused it.", note: consumerListNote, declare: consumerList},
 		{
-			name: "pause", synopsis: " NAME [-why REASON] -yes [flags]", summary: "Pause a consumer in all its processes.", note: pauseNote,
+			name: "pause", synopsis: " NAME [-why REASON] -yes [flags]", summary: "Pause a consumer in every process that runs it.", note: pauseNote,
 			exits: exitCodes{zero: "the consumer is now paused, or was already paused", one: "-yes is missing, or the command failed"}, declare: consumerPause,
 		},
 		{
 			name: "resume", synopsis: " NAME -yes [flags]", summary: "Resume a paused consumer.", note: resumeNote,
-			exits: exitCodes{zero: "the consumer is resumed, or was not paused", one: "-yes is missing, or the command failed"}, declare: consumerResume,
+			exits: exitCodes{zero: "the consumer was resumed, or was not paused", one: "-yes is missing, or the command failed"}, declare: consumerResume,
 		},
 		{
-			name: "retire", synopsis: " NAME -yes [flags]", summary: "Stop reporting a consumer that is no longer expected to run.", note: retireNote,
+			name: "retire", synopsis: " NAME -yes [flags]", summary: "Stop monitoring a consumer that is no longer expected to run.", note: retireNote,
 			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer is running, or the command failed"}, declare: consumerRetire,
 		},
 		{
@@ -106,14 +107,14 @@ func consumerObject(s consumerpause.State) output.Object {
 	return o
 }
 
-const pauseNote = `Within a few seconds, all processes of the consumer stop starting handlers. Handlers that are
-already running finish normally. Waiting messages do not use up their retry attempts during the
-pause, and incoming webhooks are still stored.
+const pauseNote = `Within a few seconds, every process that runs the consumer stops handling new messages. Handlers
+that are already running finish normally. During the pause, waiting messages do not use up their
+retry attempts, and incoming webhooks are still stored.
 
 ` + asApplication
 
-const resumeNote = `Each run of this command delays the purge of the consumer's processed ids by 6 hours, even if the
-consumer was not paused. So do not run the command on a schedule.
+const resumeNote = `Each time you run this command, Semel suspends purging of the consumer's processed ids for 6
+hours, even if the consumer was not paused. For this reason, do not run the command on a schedule.
 
 ` + asApplication
 
@@ -135,7 +136,7 @@ type applyPause func(*pgx.Conn, consumerpause.Store) (_ consumerpause.State, cha
 
 func consumerPause(c *invocation) runFunc {
 	p := declarePauseChange(c, "pause", true)
-	why := c.flags.String("why", "", "the `reason` for the pause, which other operators see and the audit log records")
+	why := c.flags.String("why", "", "`reason` for the pause; shown to other operators and recorded in the audit log")
 	return func(ctx context.Context) error {
 		if err := p.check(); err != nil {
 			return err
@@ -167,7 +168,7 @@ func consumerResume(c *invocation) runFunc {
 func declarePauseChange(c *invocation, verb string, wantPaused bool) *pauseChange {
 	c.needsDatabase()
 	c.takesConsumer()
-	return &pauseChange{invocation: c, verb: verb, wantPaused: wantPaused, by: c.byFlag(), confirmed: c.confirmFlags("consumer")}
+	return &pauseChange{invocation: c, verb: verb, wantPaused: wantPaused, by: c.byFlag(), confirmed: c.confirmFlags("planned change")}
 }
 
 // check validates the parsed command line, and completes p.
@@ -266,12 +267,13 @@ func pauseText(s consumerpause.State) string {
 	return display.Escape(text)
 }
 
-const retireNote = `Semel reports a stopped consumer as an issue until the consumer runs again or is retired. Retire a
-consumer if you have removed it, or if it runs with ActivityOff. If you have renamed a consumer,
-give it back its old name instead.
+const retireNote = `Semel reports a stopped consumer as an issue until the consumer runs again or you retire it.
+Retire a consumer if you have removed it from your service, or if it is configured with
+ActivityOff. Do not retire a consumer that you have renamed. Restore its original name instead.
 
-Retiring a consumer deletes nothing, and Semel still reports its dead letters, stored messages and
-due timers. If a retired consumer runs again, Semel monitors it again.
+Retiring a consumer does not delete any data. Semel continues to report its dead letters, its
+inbox messages and any timers that are due. If a retired consumer runs again, Semel resumes
+monitoring it.
 
 ` + asApplication
 
@@ -279,7 +281,7 @@ func consumerRetire(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesConsumer()
 	byFlag := c.byFlag()
-	confirmed := c.confirmFlags("consumer")
+	confirmed := c.confirmFlags("planned change")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs the name of one consumer: see \"semel consumer list\"", c.path)

@@ -26,17 +26,19 @@ import (
 // each database handles a range of them, with a consumer group of its own. A split gives a part of a
 // database's range to its clone; see docs/guides/databases.md.
 
-const splitNote = `To split a database, take these steps:
+const splitNote = `When several databases share a Kafka topic, messages are divided into a fixed number of buckets,
+and each database handles a range of buckets. To split a database's range in two:
 
   1. Stop all consumers that use the database.
-  2. Run this command without -clone, to check that the database can be split.
+  2. Run this command without -clone to check that the database can be split.
   3. Clone the database.
   4. Run this command again with -clone and -yes.
 
-The clone receives the buckets that follow the range in -keep. Each of the two databases gets its
-own copy of the consumer group. If the command fails, run it again before you start any consumer.
+The original database keeps the buckets specified by -keep, and the clone takes over the buckets
+after that range. The Kafka consumer group is copied, so that each database has its own group. If
+the command fails, run it again before you start any consumers.
 
-Even without -yes, the database role needs the application privileges in both databases. See
+The database role must have the application privileges in both databases, even without -yes. See
 "semel migrate grants".`
 
 const equalIDsWarning = "both databases continue your sequences at the same number. " +
@@ -55,10 +57,10 @@ type splitCommand struct {
 func consumerSplit(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesConsumer()
-	s := &splitCommand{invocation: c, by: c.byFlag(), confirmed: c.confirmFlags("new ranges")}
-	c.flags.StringVar(&s.keep, "keep", "", "the `range` of buckets that the database keeps, such as 0-31/64 for the first 32 of 64")
-	c.flags.StringVar(&s.clone, "clone", "", "connection `string` of the clone; keep its password in $PGPASSWORD or a password file")
-	s.kafka.Declare(c.flags, "the Kafka cluster that has the consumer's group")
+	s := &splitCommand{invocation: c, by: c.byFlag(), confirmed: c.confirmFlags("new bucket ranges")}
+	c.flags.StringVar(&s.keep, "keep", "", "`range` of buckets that the original database keeps, such as 0-31/64 for the first 32 of 64 buckets")
+	c.flags.StringVar(&s.clone, "clone", "", "connection `string` for the clone; put the password in $PGPASSWORD or a password file")
+	s.kafka.Declare(c.flags, "the Kafka cluster that hosts the consumer group")
 	c.offer("kafka-login", kafkaconn.Logins()...)
 	return s.run
 }

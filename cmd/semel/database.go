@@ -28,7 +28,7 @@ const standbyTimeout = 30 * time.Second
 
 // needsDatabase adds the -database flag.
 func (c *invocation) needsDatabase() {
-	c.flags.StringVar(&c.database, "database", "", "connection `string` of the database (default $DATABASE_URL)")
+	c.flags.StringVar(&c.database, "database", "", "database connection `string` (default $DATABASE_URL)")
 }
 
 // otherDatabase returns a copy of c that connects to the database of another flag, such as -clone. The value

@@ -66,7 +66,7 @@ type confirmation struct{ yes, asJSON bool }
 
 func (c *invocation) confirmFlags(noun string) *confirmation {
 	f := &confirmation{}
-	c.flags.BoolVar(&f.yes, "yes", false, "apply the change; without -yes, only show the "+noun)
+	c.flags.BoolVar(&f.yes, "yes", false, "apply the change; without -yes, the command only shows the "+noun)
 	c.flags.BoolVar(&f.asJSON, "json", false, "print JSON")
 	return f
 }
@@ -199,7 +199,7 @@ const gone = "gone"
 var errNotConfirmed = errors.New("nothing was done: add -yes to do it")
 
 func (c *invocation) byFlag() *string {
-	return c.flags.String("by", "", "operator `name` to record in the audit log (default your login and this host)")
+	return c.flags.String("by", "", "operator `name` to record in the audit log (default: your system login, as user@host)")
 }
 
 // operatorName validates -by and returns the name to record with a decision.

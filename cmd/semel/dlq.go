@@ -22,33 +22,34 @@ import (
 // A dead letter, or "letter", is a message that could not be handled. It is stored with its reason, and stays
 // open until an operator replays or discards it. This file lists and shows letters; [decideLetters] changes them.
 
-const dlqListNote = `The list is ordered by ID, so a dead letter keeps its position after a failed replay.`
+const dlqListNote = `The list is sorted by ID, so a dead letter does not move to the top when a replay fails.`
 
-const dlqJobNote = `JOB is the number of the bulk operation, which "semel dlq jobs" shows.
+const dlqJobNote = `JOB is the number of the bulk operation, as shown by "semel dlq jobs".
 
 `
 
-const dlqShowNote = `These lines of the output need an explanation:
+const dlqShowNote = `The output includes these fields:
 
-  attempts     All failed attempts, including those of replays. For a parked message,
-               "semel inbox list" shows a number that is too low.
-  deliveries   How often the message has arrived. Semel counts deliveries only for the
-               reasons mismatch and bad_id.
-  dedup id     The UUID under which the tables store the message's id.
-  errors       The error of the last attempt, followed by the errors that it wraps.`
+  attempts     The total number of failed attempts, including attempts during replays. If the
+               message is parked (blocking later messages with the same key), "semel inbox list"
+               undercounts its attempts.
+  deliveries   The number of times the message was delivered. Deliveries are counted only if the
+               dead letter's reason is mismatch or bad_id.
+  dedup id     The UUID that represents the message id in Semel's tables.
+  errors       The error from the last attempt, followed by the errors it wraps.`
 
 func dlqCommands() []command {
 	return []command{
-		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the error groups of open dead letters, or describe one group.", note: dlqGroupsNote, declare: dlqGroups},
+		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List open dead letters by error group, or show the details of one group.", note: dlqGroupsNote, declare: dlqGroups},
 		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", note: dlqListNote, declare: dlqList},
-		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", note: dlqShowNote, declare: dlqShow},
+		{name: "show", synopsis: " ID [flags]", summary: "Show a dead letter and its message.", note: dlqShowNote, declare: dlqShow},
 		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, declare: dlqAssign},
 		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, exits: replayCodes(), declare: dlqReplay},
 		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: aboutDrain + asApplication, declare: dlqDiscard},
 		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: dlqEditNote + asApplication, declare: dlqEdit},
-		{name: "jobs", synopsis: " [flags]", summary: "List the bulk operations, such as bulk replays, with their progress.", declare: dlqJobs},
+		{name: "jobs", synopsis: " [flags]", summary: "List bulk operations, such as bulk replays, and their progress.", declare: dlqJobs},
 		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running bulk operation.", note: dlqJobNote + asApplication, declare: dlqStop},
-		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a bulk operation that was stopped, or whose process died.", note: dlqJobNote + asApplication, exits: replayCodes(), declare: dlqResume},
+		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Resume a bulk operation that was stopped or whose process died.", note: dlqJobNote + asApplication, exits: replayCodes(), declare: dlqResume},
 		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: dlqPurgeNote + asApplication, declare: dlqPurge},
 	}
 }
@@ -61,15 +62,15 @@ func dlqList(c *invocation) runFunc {
 	state := c.flags.String("state", string(dlq.Open), "filter by `state`: "+strings.Join(states, ", "))
 	c.offer("state", states...)
 	reason := reasonFlag(c)
-	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
+	c.flags.StringVar(&f.Type, "type", "", "filter by message `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
 	groupFlag(c, &f)
 	searchFlags(c, &f)
-	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
-	job := c.flags.Int64("job", 0, "list the dead letters that the bulk operation with this `number` has discarded or removed, instead of using a filter")
+	c.flags.BoolVar(&f.Unowned, "unowned", false, "show only dead letters that have no owner")
+	job := c.flags.Int64("job", 0, "show the dead letters discarded or removed by the bulk operation with this `number`; cannot be combined with other filters")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
-	c.flags.Int64Var(&f.Before, "before", 0, "show only rows with a smaller `id`, to get the next page")
-	wide := c.flags.Bool("wide", false, "print all columns, in lines that may be wider than the terminal")
+	c.flags.Int64Var(&f.Before, "before", 0, "show only rows whose `id` is lower than this value; use it to fetch the next page")
+	wide := c.flags.Bool("wide", false, "print all columns, even if the lines are wider than the terminal")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		if f.Limit < 1 || f.Before < 0 {

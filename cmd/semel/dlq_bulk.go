@@ -39,10 +39,10 @@ func declareBulk(c *invocation, action dlqjobs.Action, perSecond rate) *bulk {
 	c.needsDatabase()
 	b := &bulk{Config: dlqjobs.Config{Action: action}, rate: perSecond}
 	groupFlag(c, &b.filter)
-	c.flags.StringVar(&b.filter.Consumer, "consumer", "", "select the open dead letters of the consumer with this `name`")
-	c.flags.StringVar(&b.filter.Type, "type", "", "only messages of this `type`")
+	c.flags.StringVar(&b.filter.Consumer, "consumer", "", "select open dead letters by consumer `name`")
+	c.flags.StringVar(&b.filter.Type, "type", "", "filter by message `type`")
 	c.flags.StringVar(&b.filter.Owner, "owner", "", "filter by owner `name`")
-	c.flags.IntVar(&b.filter.Limit, "limit", 0, "maximum number to "+string(action)+", oldest first (default all)")
+	c.flags.IntVar(&b.filter.Limit, "limit", 0, "maximum number of dead letters to "+string(action)+", oldest first (default: all)")
 	c.flags.Var(&b.rate, "rate", "maximum `rate` of "+string(action)+"s per second or minute, such as 50/s or 30/m")
 	b.reason = reasonFlag(c)
 	b.by = c.byFlag()

@@ -30,10 +30,10 @@ import (
 func dlqReplay(c *invocation) runFunc {
 	c.takesArguments()
 	r := declareBulk(c, dlqjobs.Replay, 50) // by default 50 replays a second
-	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop when this many replayed messages have failed again, or never with -1; messages that are already queued (up to two seconds' worth of -rate) still run")
+	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop once this many replayed messages have failed again; use -1 to never stop; messages that are already queued still run (up to two seconds' worth at the -rate setting)")
 	c.flags.IntVar(&r.Try, "try", 0, "replay this many dead letters first, and continue only if all of them are handled successfully")
-	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long to wait for the results of the dead letters that -try replays")
-	reopen := c.flags.Bool("reopen", false, "replay discarded dead letters as new messages, which run after the waiting messages with the same key")
+	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long to wait for the results of the -try replays")
+	reopen := c.flags.Bool("reopen", false, "replay discarded dead letters as new messages, which run after any waiting messages with the same key")
 	return func(ctx context.Context) error {
 		switch {
 		case len(c.args) == 0 && *reopen:
@@ -112,7 +112,7 @@ func printWaiting(w io.Writer, consumer string) {
 func dlqDiscard(c *invocation) runFunc {
 	c.takesArguments()
 	r := declareBulk(c, dlqjobs.Discard, 0)
-	c.flags.StringVar(&r.Note, "why", "", "the `reason`, which the audit log keeps as a note")
+	c.flags.StringVar(&r.Note, "why", "", "`reason` for the discard, recorded as a note in the audit log")
 	drainFlag(c, &r.Drain)
 	return func(ctx context.Context) error {
 		if r.Drain && (r.filter.Group == "" || r.filter.Limit != 0 || r.filter.Owner != "") {
@@ -142,7 +142,7 @@ func dlqDiscard(c *invocation) runFunc {
 func dlqAssign(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	owner := c.flags.String("to", "", "`name` of the owner; \"\" removes the owner")
+	owner := c.flags.String("to", "", "`name` of the owner; pass \"\" to remove the owner")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("dead letters")
 	return func(ctx context.Context) error {

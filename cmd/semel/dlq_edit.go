@@ -18,9 +18,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
-const dlqEditNote = `The command warns if the new payload is empty, or if it is invalid JSON and the message is JSON.
-It also warns if the message has already completed an external call, because the replay does
-not repeat that call with the new payload.
+const dlqEditNote = `The command warns you if the new payload is empty, or if you replace a JSON payload with invalid
+JSON. It also warns you if the message has already completed an external call, because the replay
+does not repeat that call with the new payload.
 
 `
 
@@ -30,7 +30,7 @@ const maxPayloadFile = 64 << 20
 func dlqEdit(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	file := c.flags.String("payload", "", "the `file` that contains the exact corrected payload; - reads standard input")
+	file := c.flags.String("payload", "", "read the corrected payload from this `file`, byte for byte; use - for standard input")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("dead letter")
 	return func(ctx context.Context) error {

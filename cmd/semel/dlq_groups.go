@@ -25,11 +25,14 @@ import (
 // A group is the open dead letters with one consumer, reason, type and error pattern.
 
 const dlqGroupsNote = `An error group consists of the open dead letters that have the same consumer, reason, message type
-and error pattern. The output also calls such a group a cause.
+and error pattern. The output sometimes refers to an error group as a "cause".
 
-The list shows the growth rate of a group if the group is growing by more than one dead letter per
-minute, and has grown in the last minute. Any other group is marked "recent" if one of its dead
-letters has failed in the last five minutes, and "quiet" otherwise.`
+The list shows one of these trends for each group:
+
+  - A growth rate, if the group is growing by more than one dead letter per minute and has grown
+    within the last minute.
+  - "recent", if no rate is shown but the group has had a failure within the last five minutes.
+  - "quiet", in all other cases.`
 
 // chartSpan is the period for which "semel dlq groups GROUP -json" counts the group's letters by minute.
 const chartSpan = 6 * time.Hour
@@ -43,7 +46,7 @@ var (
 )
 
 func groupFlag(c *invocation, f *dlq.Filter) {
-	c.flags.Func("group", "only the open dead letters in this error `group`; see \"semel dlq groups\"", func(id string) error {
+	c.flags.Func("group", "select only the open dead letters in this error `group`; see \"semel dlq groups\"", func(id string) error {
 		f.Group = id
 		if !groupID.MatchString(id) {
 			return errBadGroup
@@ -58,7 +61,7 @@ func dlqGroups(c *invocation) runFunc {
 	f := dlq.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	reason := reasonFlag(c)
-	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
+	c.flags.StringVar(&f.Type, "type", "", "filter by message `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
 	c.flags.IntVar(&f.Limit, "limit", 20, "maximum number of groups")
 	asJSON := c.flags.Bool("json", false, "print JSON")

@@ -66,7 +66,7 @@ func dlqStop(c *invocation) runFunc {
 func dlqResume(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	confirmed := c.confirmFlags("job")
+	confirmed := c.confirmFlags("bulk operation")
 	name := c.byFlag()
 	return func(ctx context.Context) error {
 		id, by, err := jobAndOperator(c, *name)
@@ -237,8 +237,8 @@ const stopTimeout = 10 * time.Second
 // replayCodes returns the exit codes of the commands that may drive a replay.
 func replayCodes() exitCodes {
 	return exitCodes{
-		zero: "all chosen dead letters were changed; a replayed message can still fail again",
-		one:  "-yes is missing, a dead letter was not changed, the bulk operation stopped or had too many failures, or the command failed",
+		zero: "all selected dead letters were updated; replayed messages might still fail again",
+		one:  "-yes is missing, a dead letter was not updated, the bulk operation stopped or had too many failures, or the command failed",
 	}
 }
 

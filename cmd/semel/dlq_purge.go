@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
-const dlqPurgeNote = `The preview shows how many dead letters would be changed. With -json, these numbers are in the
-fields to_delete and to_redact.
+const dlqPurgeNote = `The preview shows how many dead letters would be deleted and how many would be redacted. With
+-json, these counts are in the to_delete and to_redact fields.
 
 `
 
@@ -22,9 +22,9 @@ fields to_delete and to_redact.
 // its payload and header values are deleted.
 func dlqPurge(c *invocation) runFunc {
 	p := declarePurge(c)
-	c.flags.Var((*age)(&p.redactAfter), "redact-after", "delete only the payload and header values of dead letters older than this `age`")
+	c.flags.Var((*age)(&p.redactAfter), "redact-after", "redact dead letters older than this `age` by deleting only their payloads and header values")
 	consumer := c.flags.String("consumer", "", "filter by consumer `name`")
-	open := c.flags.Bool("open", false, "also purge open dead letters, whose age is counted from their last failure")
+	open := c.flags.Bool("open", false, "also purge open dead letters; their age is measured from their last failure")
 	return func(ctx context.Context) error {
 		if err := p.check(c); err != nil {
 			return err

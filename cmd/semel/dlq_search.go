@@ -10,9 +10,9 @@ import (
 
 // searchFlags adds the flags with which semel dlq list searches dead letters by key and by time.
 func searchFlags(c *invocation, f *dlq.Filter) {
-	c.flags.StringVar(&f.Key, "key", "", "only messages with this `key`")
-	c.flags.Func("since", "only dead letters whose last failure was at this `time` or later; give an age such as 2h, or a UTC time such as 2026-03-01 or \"2026-03-01 12:00\"", setTime(&f.Since))
-	c.flags.Func("until", "only dead letters whose last failure was before this `time`", setTime(&f.Until))
+	c.flags.StringVar(&f.Key, "key", "", "filter by message `key`")
+	c.flags.Func("since", "show only dead letters that last failed at or after this `time`; specify an age such as 2h, or a UTC time such as 2026-03-01 or \"2026-03-01 12:00\"", setTime(&f.Since))
+	c.flags.Func("until", "show only dead letters that last failed before this `time`", setTime(&f.Until))
 }
 
 func checkSearch(c *invocation, f *dlq.Filter) error {

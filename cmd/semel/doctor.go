@@ -29,26 +29,29 @@ import (
 // semel doctor looks for settings that could lose or duplicate messages. The checks are in package doctor,
 // and each returns findings. This file reads the flags, opens the connections and prints those findings.
 
-const doctorNote = `The issues that "semel check" reports, such as open dead letters, are only warnings here, so that
-the doctor does not block the deploy that fixes them. Lost database commits do count as a problem.
+const doctorNote = `The doctor classifies its findings as problems or warnings. Issues that "semel check" reports,
+such as open dead letters, are only warnings here, so that they do not block the deployment that
+fixes them. The exception is lost database commits, which count as a problem.
 
-If at least 1,000 messages are waiting for a running consumer, the doctor reports the settings
-that limit its rate: a pool of fewer than 10 connections, and a MaxBatch of 1. Among other
-things, it also finds a RabbitMQ queue that is a stream, and unsafe values of client_encoding
-and standard_conforming_strings.
+If a running consumer has a backlog of at least 1,000 messages, the doctor reports settings that
+limit its throughput: a pool with fewer than 10 connections, or a MaxBatch of 1. Among other
+things, the doctor also detects RabbitMQ queues that are streams, and unsafe values for
+client_encoding and standard_conforming_strings.
 
-The result "not checked" does not affect the exit code. You get this result in these cases:
+In the following cases, the doctor reports "not checked" without affecting the exit code:
 
-  - The doctor could not find a consumer's Kafka group. A consumer records its group when it is
-    assigned its first partition, except in shadow mode or in a loop of your own. If no group is
-    recorded, the doctor tries the group with the consumer's name, and gives up if that group has
-    no offsets. Ignore this result for a consumer that does not read Kafka. The doctor does not
-    report it for a webhook consumer whose preset has saved the provider's retention.
-  - A consumer has recorded a Kafka group, but you have not given Kafka's address.
-  - A consumer has recorded a RabbitMQ queue in its activity, but -queues does not list that queue.
+  - The doctor cannot find a consumer's Kafka group. A consumer records its group when it is first
+    assigned a partition, unless it runs in shadow mode or you use your own consume loop. If no
+    group is recorded, the doctor looks for a group named after the consumer, and skips the check
+    if that group has no offsets. You can ignore this result if the consumer does not read from
+    Kafka. It is not reported for a webhook consumer whose preset has recorded the retention
+    period that the provider requires.
+  - A consumer has recorded a Kafka group, but you have not specified any Kafka brokers.
+  - A consumer's recorded activity shows that it has read from a RabbitMQ queue that is not listed
+    in -queues.
 
-For -topics, give the topics that the consumers read, and not those of a relay.
-"semel help relay" explains the flags for Kafka's TLS and login.`
+Set -topics to the topics that your consumers read from, not the topics that a relay publishes to.
+For details of the Kafka TLS and login flags, see "semel help relay".`
 
 // managementVariable is the alternative to -amqp-management for a URL with a password. Other users of the
 // machine can read a command line.
@@ -80,19 +83,19 @@ type doctorCommand struct {
 func examine(c *invocation) runFunc {
 	d := &doctorCommand{invocation: c}
 	c.needsDatabase()
-	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer with this `name`, which need not have started yet (default all)")
-	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
-	c.flags.Func("other-database", "connection `string` of another database of this service; checks that each bucket belongs to one database, and that different calls do not share an idempotency key; may be repeated", func(value string) error {
+	c.flags.StringVar(&d.consumer, "consumer", "", "check only the consumer with this `name`, even if it has never run (default: all consumers)")
+	c.flags.Var(&d.retention, "retention", "assume that processed ids are kept until this `age`, such as 14d (default: the retention period that each consumer recorded at startup)")
+	c.flags.Func("other-database", "connection `string` for another database used by this service; the doctor checks that each bucket belongs to exactly one database, and that different calls do not share an idempotency key; can be repeated", func(value string) error {
 		d.otherDatabases = append(d.otherDatabases, value)
 		return nil
 	})
 	d.kafka.Declare(c.flags, "also check Kafka topics")
 	c.offer("kafka-login", kafkaconn.Logins()...)
-	c.flags.StringVar(&d.topics, "topics", "", "Kafka: the `topics` that the consumers read, a,b,... (default those that the consumer's group has read)")
-	c.flags.StringVar(&d.group, "group", "", "Kafka: the `name` of the consumer group (default the group that the consumer uses)")
-	c.flags.StringVar(&d.management, "amqp-management", "", "also check RabbitMQ queues; the `URL` of the management API, http://user@host:15672; prefer $"+managementVariable+" if it contains a password")
-	c.flags.StringVar(&d.vhost, "vhost", "/", "RabbitMQ: the `name` of the virtual host")
-	c.flags.StringVar(&d.queues, "queues", "", "RabbitMQ: the `queues` to check, separated by commas")
+	c.flags.StringVar(&d.topics, "topics", "", "Kafka: comma-separated `topics` that the consumers read from (default: the topics that the consumer group has read)")
+	c.flags.StringVar(&d.group, "group", "", "Kafka: consumer group `name` (default: the group that the consumer uses)")
+	c.flags.StringVar(&d.management, "amqp-management", "", "also check RabbitMQ queues, using the management API at this `URL`, such as http://user@host:15672; if the URL contains a password, set $"+managementVariable+" instead")
+	c.flags.StringVar(&d.vhost, "vhost", "/", "RabbitMQ: virtual host `name`")
+	c.flags.StringVar(&d.queues, "queues", "", "RabbitMQ: comma-separated `queues` to check")
 	c.flags.BoolVar(&d.asJSON, "json", false, "print JSON")
 	return d.run
 }

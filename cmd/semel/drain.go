@@ -17,21 +17,22 @@ import (
 // This file has the output that semel dlq discard and semel inbox remove share for -drain, and for jobs that
 // cover stored messages: see [dlqjobs.Config.Drain].
 
-const aboutDrain = `With strict ordering, the messages that are waiting behind the selected messages may fail with the
-same error. With -drain, the command waits while the consumer handles those messages, and drops
-each message that fails with the error of this group. Messages that are stored after the command
-has started are not affected.
+const aboutDrain = `With strict ordering, later messages with the same key wait behind the selected messages, and
+might fail with the same error once they run. To drop these messages too, pass -drain. The command
+waits while the consumer handles them, and drops each one that fails with this group's error.
+Messages stored after the command starts are not affected.
 
-The waiting messages really run, and send their calls to providers. The final report shows how
-many calls the dropped messages have made.
+Draining runs the real handler for each waiting message, including any calls to providers. The
+final report shows how many calls the dropped messages made.
 
-Draining stops early if other messages block the remaining keys, if the consumer is not running,
-or after 2 minutes without progress. The command then reports how many messages are left.
+Draining stops early if all remaining keys are blocked by other messages, if the consumer is not
+running, or if there is no progress for 2 minutes. The command then reports how many messages are
+left.
 
 `
 
 func drainFlag(c *invocation, drain *bool) {
-	c.flags.BoolVar(drain, "drain", false, "with -group: also drop the messages that wait behind the selected ones, if they fail with the same error")
+	c.flags.BoolVar(drain, "drain", false, "with -group: also drop messages waiting behind the selected ones if they fail with the same error")
 }
 
 // behindCount is the number of messages that wait behind a selection.

@@ -18,21 +18,22 @@ import (
 // semel erase removes one person's data. It searches Semel's tables for the person's keys and texts, and blanks
 // the content of the matching rows. [repair.Erased] explains the lists of its report.
 
-const eraseNote = `An erasure cannot be undone, so read the preview first. The command blanks the matching rows that
-Semel has finished with, but does not delete them, so duplicates are still skipped.
+const eraseNote = `An erasure cannot be undone, so review the preview first. The command clears the content of
+matching rows that Semel has finished processing. It does not delete the rows, so Semel can still
+detect and skip duplicates.
 
-If a key is distinctive, like cus_1, the command also searches for it in the content of the rows.
-If the key is an ordinary word or a number, a match in the content is reported but not erased.
+If the key is distinctive, such as cus_1, the command also searches for it in row contents. If the
+key is an ordinary word or a number, rows that merely contain it are reported but not erased.
 
-A search matches only whole words, so cus_1 does not match cus_10 or cus_1-2. Searches are
-case-sensitive, except for an email address, a full name or a UUID.
+Searches match whole words only, so cus_1 does not match cus_10 or cus_1-2. They are
+case-sensitive, except for email addresses, full names and UUIDs.
 
-Your consumers can keep running. With -yes, the command then waits 13 to 35 seconds, until the
-consumers have saved the recent activity that they hold in memory. If the command is interrupted,
-run it again.
+Your consumers can keep running during an erasure. Running consumers hold their recent activity in
+memory, so with -yes, the command waits 13 to 35 seconds for them to write it to the database. If
+the command is interrupted, run it again.
 
-The database role must own the tables. The audit log records the number of erased rows, but not
-the keys or texts.`
+The database role must own Semel's tables. The audit log records the number of erased rows, but
+not the values of -key or -text.`
 
 var (
 	// errRowsLeft and errKept end an erasure whose report is printed. They only choose the exit code.
@@ -42,10 +43,10 @@ var (
 
 func eraseCodes() exitCodes {
 	return exitCodes{
-		zero:         "no match is left, except for the rows listed as left unchanged",
+		zero:         "no matches remain, apart from any rows reported as \"left unchanged\"",
 		one:          "-yes is missing, the command line is invalid, or the command failed or was interrupted",
-		two:          "some rows are unfinished, are doubtful matches or could not be searched: follow the printed advice, and run the command again",
-		three:        "the only matches left are in columns that an erasure never changes",
+		two:          "some matches are doubtful or in unfinished rows (such as open dead letters), or some rows could not be searched; follow the printed advice and run the command again",
+		three:        "the only remaining matches are in columns that are never erased",
 		twoIsFinding: true, // code 2 is reserved for these rows, so an invalid command line gives 1
 	}
 }
@@ -54,15 +55,15 @@ func erase(c *invocation) runFunc {
 	var e repair.Erasure
 	c.needsDatabase()
 	repeated := func(values *[]string, name, usage string) {
-		c.flags.Func(name, usage+"; may be repeated", func(value string) error {
+		c.flags.Func(name, usage+"; can be repeated", func(value string) error {
 			*values = append(*values, value)
 			return nil
 		})
 	}
-	repeated(&e.Keys, "key", "the `key` that identifies the person: the key of messages and timers, an aggregate id, or the scope of API requests")
-	repeated(&e.Texts, "text", "a `text` that identifies only this person, such as an email address, with at least 4 letters or digits")
-	repeated(&e.Only, "only", "erase only the data of the consumer, aggregate type or API with this `name`; required if a key is a number")
-	c.flags.Func("doubtful", "your `decision` on the matches that may be part of another person's id or name: keep or erase", func(value string) error {
+	repeated(&e.Keys, "key", "`key` that identifies the person: a message or timer key, an aggregate id, or an API request scope")
+	repeated(&e.Texts, "text", "`text` that uniquely identifies the person, such as an email address; must contain at least 4 letters or digits")
+	repeated(&e.Only, "only", "erase data only for the consumer, aggregate type or API with this `name`; required for numeric keys")
+	c.flags.Func("doubtful", "your `decision` for doubtful matches, which might be part of another person's id or name: keep or erase", func(value string) error {
 		policy, ok := map[string]repair.DoubtPolicy{"keep": repair.KeepDoubtful, "erase": repair.EraseDoubtful}[value]
 		if !ok {
 			return errors.New("use keep or erase")
@@ -71,7 +72,7 @@ func erase(c *invocation) runFunc {
 		return nil
 	})
 	by := c.byFlag()
-	f := c.confirmFlags("counts")
+	f := c.confirmFlags("row counts")
 	return func(ctx context.Context) (err error) {
 		if len(e.Keys)+len(e.Texts) == 0 {
 			return c.usage("%s needs -key or -text", c.path)

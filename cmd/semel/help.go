@@ -38,7 +38,7 @@ func monitorCodes(zero, two string) exitCodes {
 
 // serverCodes returns the exit codes of a command that runs until it is interrupted.
 func serverCodes() exitCodes {
-	return exitCodes{zero: "the command shut down after SIGINT or SIGTERM", one: "the command could not start, or an error stopped it"}
+	return exitCodes{zero: "the command shut down after SIGINT or SIGTERM", one: "the command failed to start, or stopped because of an error"}
 }
 
 func (e exitCodes) print(w io.Writer) {
@@ -79,7 +79,7 @@ func (c command) help(path string, w io.Writer) {
 	printExamples(w, path)
 	exits := c.exits
 	if flags.Lookup("yes") != nil {
-		exits.one = cmp.Or(exits.one, "-yes is missing, a part of the change was not made, or the command failed or was interrupted")
+		exits.one = cmp.Or(exits.one, "-yes is missing, the change was incomplete, or the command failed or was interrupted")
 	}
 	exits.print(w)
 }
@@ -101,7 +101,7 @@ func (c command) groupHelp(path string, w io.Writer) {
 	}
 	printExamples(w, path)
 	c.exits.print(w)
-	fmt.Fprintf(w, "\nRun \"%s COMMAND -h\" for more.\n", path)
+	fmt.Fprintf(w, "\nRun \"%s COMMAND -h\" for more information.\n", path)
 }
 
 // examples has a command line on each line. None has -yes, so a command that needs -yes only shows its plan

@@ -19,32 +19,32 @@ import (
 // semel import is for a service that has detected duplicates with a table of its own. It records the ids in
 // that table as handled messages, so that a Semel consumer does not handle those messages again.
 
-const importNote = `Each imported id must match, byte for byte, the id of its message or the result of Config.ID. The
-id of a webhook begins with the endpoint's name and a colon, so import Stripe's ids with -prefix
-"stripe:". The id of a CloudEvent begins with the event's source and a space. To import only some
-rows, or to build ids from several columns, create a view and import from that view.
+const importNote = `Each imported id must match the message id (or the value returned by Config.ID) byte for byte.
+Webhook ids start with the endpoint name and a colon, so use -prefix "stripe:" when you import
+Stripe ids. CloudEvent ids start with the event source and a space. To import only some rows, or
+to build ids from several columns, create a view and import from it.
 
-The command reads your table once, and copies the ids into a file in $TMPDIR. The table needs no
-index. Run the command again to continue after an interruption, or to import newer rows.
+The command reads your table once and copies the ids to a file in $TMPDIR, so the table does not
+need an index. To resume an interrupted import, or to import newer rows, run the command again.
 
-The consumer may run during the import, but it then handles any message whose id has not been
-imported yet. Semel keeps the imported ids for the consumer's retention (14 days by default),
-which starts at the time of the import.
+The consumer can keep running during the import, but it will process any message whose id has not
+been imported yet. Semel keeps imported ids for the consumer's retention period (14 days by
+default), measured from the time of the import.
 
-The database role needs the SELECT privilege on the column. With -yes, it also needs the
-application privileges. See "semel migrate grants".`
+The database role must have the SELECT privilege on the id column. With -yes, it must also have
+the application privileges. See "semel migrate grants".`
 
 func importIDs(c *invocation) runFunc {
 	var cfg idimport.Config
 	c.needsDatabase()
-	c.flags.StringVar(&cfg.Table, "from", "", "`table` or view with the handled ids, written as in SQL: shop.\"Events\"")
-	c.flags.StringVar(&cfg.Column, "id", "", "`column` with the ids: uuid, text or an integer")
-	c.flags.StringVar(&cfg.Consumer, "consumer", "", "`name` of the consumer, as given to inbox.New")
+	c.flags.StringVar(&cfg.Table, "from", "", "`table` or view containing the processed ids, in SQL syntax, such as shop.\"Events\"")
+	c.flags.StringVar(&cfg.Column, "id", "", "`column` containing the ids; its type must be uuid, text or an integer type")
+	c.flags.StringVar(&cfg.Consumer, "consumer", "", "`name` of the consumer, as passed to inbox.New")
 	c.flags.StringVar(&cfg.Case, "case", "", "convert ASCII letters to this `case`: upper or lower")
 	c.offer("case", "upper", "lower")
-	c.flags.StringVar(&cfg.Prefix, "prefix", "", "`text` to put before each id, such as \"stripe:\"; -case does not change it")
+	c.flags.StringVar(&cfg.Prefix, "prefix", "", "`text` to prepend to each id, such as \"stripe:\"; not affected by -case")
 	c.flags.IntVar(&cfg.Batch, "batch", 1000, "maximum number of ids per transaction")
-	f := c.confirmFlags("counts")
+	f := c.confirmFlags("row counts")
 	return func(ctx context.Context) error {
 		switch {
 		case cfg.Table == "" || cfg.Column == "" || cfg.Consumer == "":

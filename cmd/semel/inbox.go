@@ -26,13 +26,13 @@ import (
 
 func inboxCommands() []command {
 	return []command{
-		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", declare: inboxStatus},
-		{name: "groups", synopsis: " [flags]", summary: "List the error groups of the messages that are waiting for a retry.", declare: inboxGroups},
-		{name: "accounts", synopsis: " [-consumer NAME [ACCOUNT]] [flags]", summary: "List the accounts with waiting messages, or the messages of one account.", note: accountsNote, declare: inboxAccounts},
-		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", declare: inboxList},
-		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", declare: inboxShow},
-		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages or timers ready immediately.", note: asApplication, declare: inboxRunNow},
-		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -group GROUP | -seq N) -yes [flags]", summary: "Remove messages that must not run.", note: aboutRemove + aboutDrain + asApplication, declare: inboxRemove},
+		{name: "status", synopsis: " [flags]", summary: "Count the messages in the inbox by consumer and state.", declare: inboxStatus},
+		{name: "groups", synopsis: " [flags]", summary: "List messages awaiting a retry, grouped by error.", declare: inboxGroups},
+		{name: "accounts", synopsis: " [-consumer NAME [ACCOUNT]] [flags]", summary: "List provider accounts that have waiting messages, or the messages for one account.", note: accountsNote, declare: inboxAccounts},
+		{name: "list", synopsis: " [flags]", summary: "List the messages in the inbox, oldest first.", declare: inboxList},
+		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show an inbox message and its payload.", declare: inboxShow},
+		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Mark delayed messages or timers as ready to run immediately.", note: asApplication, declare: inboxRunNow},
+		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -group GROUP | -seq N) -yes [flags]", summary: "Remove messages from the inbox so that they are not processed.", note: aboutRemove + aboutDrain + asApplication, declare: inboxRemove},
 		{name: "purge", synopsis: " [-older AGE] -yes [flags]", summary: "Delete the ids of messages that were processed long ago.", note: aboutInboxPurge + asApplication, declare: inboxPurge},
 	}
 }
@@ -123,10 +123,10 @@ func inboxList(c *invocation) runFunc {
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
 	c.offer("state", states...)
-	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
-	key := c.flags.String("key", "", "only messages with this `key`")
+	c.flags.StringVar(&f.Type, "type", "", "filter by message `type`")
+	key := c.flags.String("key", "", "filter by message `key`")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
-	c.flags.Int64Var(&f.After, "after", 0, "show only messages with a greater `seq`, to get the next page")
+	c.flags.Int64Var(&f.After, "after", 0, "show only messages after this `seq` (sequence number); use it to fetch the next page")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		if f.Limit < 1 || f.After < 0 {
@@ -202,7 +202,7 @@ func errorText(r *inboxstore.Record) string {
 // seqFlag adds the repeatable flag -seq, and returns the place where its distinct values are collected.
 func seqFlag(c *invocation) *[]int64 {
 	var seqs []int64
-	c.flags.Func("seq", "select a message by its `number` in the SEQ column of \"semel inbox list\", instead of by consumer and id; may be repeated", func(text string) error {
+	c.flags.Func("seq", "select a message by its `number` in the SEQ column of \"semel inbox list\", instead of by consumer and id; can be repeated", func(text string) error {
 		seq, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || seq < 1 {
 			return errors.New("it must be a number, at least 1")

@@ -18,18 +18,19 @@ import (
 // semel inbox accounts lists the accounts for which messages wait. An account is the name of a circuit breaker,
 // such as that of one customer at a provider. A waiter is a message of a backlog that is the first of its key.
 
-const accountsNote = `Each account in the list corresponds to one circuit breaker, so an account can also be a whole
-provider. An account is shown as down while its breaker is open, and as rate limited otherwise. If
-no process of the consumer is reporting its activity, the state of the account is unknown.
+const accountsNote = `Each account in the list corresponds to one circuit breaker, which can cover either a single
+customer account or an entire provider. An account is shown as down while its breaker is open, and
+as rate limited otherwise. Its state is unknown if none of the consumer's processes is reporting
+activity.
 
-This command does not list a consumer that is waiting as a whole, for example because of a breaker
-in Config.Gates. Use "semel status" to see such a consumer.`
+Sometimes an entire consumer is waiting, for example because a circuit breaker in Config.Gates is
+open. This command does not list those consumers. Use "semel status" to see them.`
 
 func inboxAccounts(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	consumer := c.flags.String("consumer", "", "filter by consumer `name`")
-	over := c.flags.Duration("over", 5*time.Second, "count the waiting messages twice, this `time` apart, to show a trend; 0 counts them only once")
+	over := c.flags.Duration("over", 5*time.Second, "`time` between the two message counts used to calculate the trend; use 0 to count only once")
 	limit := c.flags.Int("limit", 100, "maximum number of rows")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {

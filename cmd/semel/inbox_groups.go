@@ -22,7 +22,7 @@ import (
 const partialSurvey = "only the messages that are due first were examined: -search finds rare causes"
 
 func searchFlag(c *invocation, f *retrying.Filter) {
-	c.flags.Func("search", "only messages that have this `text` in one of their errors, ignoring case", func(text string) error {
+	c.flags.Func("search", "select only messages with an error that contains this `text` (case-insensitive)", func(text string) error {
 		f.Search = text
 		return retrying.CheckSearch(text)
 	})

@@ -19,11 +19,12 @@ import (
 // A record is the row by which a consumer recognises a copy of a message that it has handled. After the
 // record is purged, a copy takes effect again.
 
-const aboutInboxPurge = `Without -older, the command keeps the processed ids of each consumer for that consumer's
-retention, or for longer if its webhook provider requires that. -older overrides both periods.
+const aboutInboxPurge = `By default, the command keeps each consumer's processed ids for that consumer's retention period.
+If the consumer's webhook provider requires a longer period, the longer one applies. The -older
+flag overrides both.
 
-Without -consumer, the command also deletes the expired responses that Semel has stored for your
-own API. -older does not apply to those responses.
+Unless you pass -consumer, the command also deletes expired responses that Semel has stored for
+idempotent requests to your own API. The -older flag does not apply to these responses.
 
 `
 

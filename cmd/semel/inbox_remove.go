@@ -19,9 +19,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
-const aboutRemove = `Semel keeps each removed message as a discarded dead letter, so you can bring it back with
-"semel dlq replay -reopen". Semel also remembers the message's id, and skips a redelivery as a
-duplicate. After the removal, the next message with the same key can run.
+const aboutRemove = `Semel keeps each removed message as a discarded dead letter, so you can restore it with
+"semel dlq replay -reopen". Semel also records the message id, so any redelivery is skipped as a
+duplicate. Removing a message unblocks the next message with the same key.
 
 `
 
@@ -30,16 +30,16 @@ func inboxRemove(c *invocation) runFunc {
 	c.takesArguments()
 	f := inboxstore.Filter{Limit: bulkPage}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages belong to")
-	c.flags.StringVar(&f.Type, "type", "", "remove the consumer's messages of this `type`, instead of giving ids")
-	key := c.flags.String("key", "", "remove the consumer's messages with this `key`, instead of giving ids")
-	all := c.flags.Bool("all", false, "remove all of the consumer's messages except scheduled timers, instead of giving ids")
+	c.flags.StringVar(&f.Type, "type", "", "remove the consumer's messages of this `type`; use instead of message ids")
+	key := c.flags.String("key", "", "remove the consumer's messages with this `key`; use instead of message ids")
+	all := c.flags.Bool("all", false, "remove all of the consumer's messages except scheduled timers; use instead of message ids")
 	timers := c.flags.Bool("timers", false, "with -key or -all: also remove scheduled timers")
 	group := c.flags.String("group", "", "remove the messages in this error `group` that are waiting for a retry; see \"semel inbox groups\"")
 	var search retrying.Filter
 	searchFlag(c, &search)
 	job := dlqjobs.Config{Action: dlqjobs.Remove}
 	drainFlag(c, &job.Drain)
-	c.flags.StringVar(&job.Note, "why", "", "with -group, the `reason`, which the audit log keeps as a note")
+	c.flags.StringVar(&job.Note, "why", "", "with -group: `reason` for the removal, recorded as a note in the audit log")
 	seqs, by, confirmed := seqFlag(c), c.byFlag(), c.confirmFlags("messages")
 	return func(ctx context.Context) error {
 		ids := c.args

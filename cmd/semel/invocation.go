@@ -50,7 +50,7 @@ type invocation struct {
 func newInvocation(path string, stdout, stderr io.Writer) *invocation {
 	c := &invocation{path: path, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError), offers: map[string][]string{}}
 	c.flags.SetOutput(io.Discard)
-	c.flags.StringVar(&c.schema, "schema", schema.Default, "`name` of the schema that holds the tables")
+	c.flags.StringVar(&c.schema, "schema", schema.Default, "`name` of the schema that contains Semel's tables")
 	return c
 }
 

@@ -20,12 +20,12 @@ import (
 
 func migrateCommands() []command {
 	return []command{
-		{name: "up", synopsis: " [flags]", summary: "Apply the migrations that are missing.", declare: migrateUp},
+		{name: "up", synopsis: " [flags]", summary: "Apply pending migrations.", declare: migrateUp},
 		{name: "down", synopsis: " -to VERSION -yes [flags]", summary: "Revert migrations and drop the objects that they created.", declare: migrateDown},
-		{name: "status", synopsis: " [flags]", summary: "Show which migrations are applied.", declare: migrateStatus},
-		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA, goose or golang-migrate; needs no database.", declare: migratePrint},
-		{name: "grants", synopsis: " [flags]", summary: "Print the minimal privileges for database roles.", declare: migrateGrants},
-		{name: "citus", synopsis: " [flags]", summary: "Print the SQL for the one-time setup of a Citus cluster; needs no database.", declare: migrateCitus},
+		{name: "status", synopsis: " [flags]", summary: "Show which migrations have been applied.", declare: migrateStatus},
+		{name: "print", synopsis: " [flags]", summary: "Print the migration SQL for a DBA, goose or golang-migrate (no connection required).", declare: migratePrint},
+		{name: "grants", synopsis: " [flags]", summary: "Print the SQL that grants database roles the minimum privileges they need.", declare: migrateGrants},
+		{name: "citus", synopsis: " [flags]", summary: "Print the one-time setup SQL for a Citus cluster (no connection required).", declare: migrateCitus},
 	}
 }
 
@@ -63,7 +63,7 @@ func warnOfSharedSchema(ctx context.Context, c *invocation, conn *pgx.Conn) {
 func migrateDown(c *invocation) runFunc {
 	c.needsDatabase()
 	to := versionFlag(c, "to", "target `version`; 0 drops everything")
-	yes := c.flags.Bool("yes", false, "apply the change; without -yes, only list the objects to drop")
+	yes := c.flags.Bool("yes", false, "apply the change; without -yes, the command only lists the objects that would be dropped")
 	return func(ctx context.Context) error {
 		if *to < 0 || *to >= schema.Version {
 			return c.usage("give the target version with -to: 0 (drop everything) to %d", schema.Version-1)
@@ -186,11 +186,11 @@ func migrationObjects(migrations []schema.Migration) []output.Object {
 }
 
 func migratePrint(c *invocation) runFunc {
-	format := c.flags.String("format", "sql", "`name` of the format: sql for plain SQL, or goose or golang-migrate to print one migration file for that tool")
+	format := c.flags.String("format", "sql", "output format `name`: sql prints plain SQL; goose and golang-migrate print a single migration file for that tool")
 	c.offer("format", "sql", string(schema.Goose), string(schema.GolangMigrate))
 	down := c.flags.Bool("down", false, "print the down migrations")
-	from := versionFlag(c, "from", "current `version` of the schema (default 0, or the newest version with -down)")
-	to := versionFlag(c, "to", "target `version` (default the newest version, or 0 with -down)")
+	from := versionFlag(c, "from", "current `version` of the schema (default: 0, or the latest version with -down)")
+	to := versionFlag(c, "to", "target `version` (default: the latest version, or 0 with -down)")
 	return func(context.Context) error {
 		first, last := 0, schema.Version
 		if *down {
@@ -238,10 +238,10 @@ func migrateGrants(c *invocation) runFunc {
 		{role: schema.Application, does: "runs consumers and writes events"},
 		{role: schema.Operator, does: "reads messages, dead letters, calls and events"},
 		{role: schema.Relay, does: "publishes events"},
-		{role: schema.Writer, does: "writes events and does nothing else"},
+		{role: schema.Writer, does: "only writes events"},
 	}
 	for i, p := range parts {
-		parts[i].name = c.flags.String(string(p.role), "", "the `role` that "+p.does)
+		parts[i].name = c.flags.String(string(p.role), "", "name of the database `role` that "+p.does)
 	}
 	return func(context.Context) error {
 		var sql strings.Builder

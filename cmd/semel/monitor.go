@@ -29,16 +29,17 @@ const probesNote = `Health probes:
 
 With -metrics-listen, the command serves /metrics and two probes:
 
-  /healthz  Responds with 200 while the command runs, even during an outage or a shutdown,
-            because a restart would not help.
-  /readyz   Responds with 200 if the database answers within a second and has a usable schema.
-            For a relay, the database must also be a primary. Otherwise, and during startup
-            and shutdown, the response is 503, and the reason appears only in the log.
+  /healthz  Returns 200 as long as the command is running. It does so even during an outage or a
+            shutdown, because restarting the process would not help.
+  /readyz   Returns 200 if the database responds within a second and its schema is usable. For a
+            relay, the database must also be a primary. Returns 503 if any of these checks fails,
+            and during startup and shutdown. The reason for a failure is logged, but is not
+            included in the response.
 
-The probes do not check the broker, because a replacement relay would be affected by the same
-outage. The responses contain the names of consumers and aggregate types, but no payloads, keys or
-errors. All requests for /metrics share one database connection outside the pool. If the port is
-in use, the command exits with 1.`
+The probes do not check the broker, because replacing a relay would not fix a broker outage. The
+metrics include consumer names and aggregate types, but no payloads, keys or error messages. All
+/metrics requests share one database connection, which is separate from the main pool. If the port
+is already in use, the command exits with code 1.`
 
 const (
 	// readyTimeout bounds the check behind /readyz, as in semel.Service.
@@ -83,7 +84,7 @@ type watched struct {
 // declareMonitor adds the -metrics-listen flag.
 func declareMonitor(c *invocation) *monitor {
 	m := &monitor{}
-	c.flags.StringVar(&m.address, "metrics-listen", "", "`address` on which to serve /healthz, /readyz and /metrics without a login, such as :9464 (default none)")
+	c.flags.StringVar(&m.address, "metrics-listen", "", "`address` on which to serve /healthz, /readyz and /metrics without authentication, such as :9464 (default: disabled)")
 	return m
 }
 

@@ -23,11 +23,11 @@ import (
 func outboxCommands() []command {
 	return []command{
 		{name: "status", synopsis: " [flags]", summary: "Show the backlog of unpublished events, the running relays and the replication slots.", note: outboxStatusNote, declare: outboxStatus},
-		{name: "list", synopsis: " [flags]", summary: "List events: unpublished ones oldest first, others newest first.", declare: outboxList},
-		{name: "show", synopsis: " ID [flags]", summary: "Show one event with its payload.", declare: outboxShow},
+		{name: "list", synopsis: " [flags]", summary: "List events. Unpublished events are sorted oldest first, and all others newest first.", declare: outboxList},
+		{name: "show", synopsis: " ID [flags]", summary: "Show an event and its payload.", declare: outboxShow},
 		{name: "retry", synopsis: " ID... | -quarantined -yes [flags]", summary: "Retry waiting or quarantined events immediately.", declare: outboxRetry},
 		{name: "discard", synopsis: " ID... | -quarantined -yes [flags]", summary: "Discard events without publishing them.", declare: outboxDiscard},
-		{name: "move", synopsis: " [DESTINATION] [-finish] -yes [flags]", summary: "Move the outbox to another destination.", note: aboutMove, declare: outboxMove},
+		{name: "move", synopsis: " [DESTINATION] [-finish] -yes [flags]", summary: "Change the destination that the outbox publishes to.", note: aboutMove, declare: outboxMove},
 		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old published or discarded events, optionally after archiving them.", declare: outboxPurge},
 		{name: "restore", synopsis: " FILE... [flags]", summary: "Restore or list archived events.", note: aboutRestore, declare: outboxRestore},
 	}
@@ -45,9 +45,9 @@ func declareEventFilter(c *invocation) (f *outboxstore.Filter, quarantined *bool
 	f = &outboxstore.Filter{}
 	c.flags.StringVar(&f.AggregateType, "type", "", "filter by aggregate `type`")
 	c.flags.StringVar(&f.AggregateID, "id", "", "filter by aggregate `id`")
-	c.flags.Var((*age)(&f.Older), "older", "only events older than this `age`, such as 10m, 36h or 14d")
+	c.flags.Var((*age)(&f.Older), "older", "select only events older than this `age`, such as 10m, 36h or 14d")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of events")
-	return f, c.flags.Bool("quarantined", false, "only quarantined events")
+	return f, c.flags.Bool("quarantined", false, "select only quarantined events")
 }
 
 func outboxList(c *invocation) runFunc {

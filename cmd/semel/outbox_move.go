@@ -18,23 +18,29 @@ import (
 	"github.com/semel-go/semel/internal/tables/destinations"
 )
 
-const aboutMove = `Semel saves the destination of an outbox, and a relay with a different destination fails to start.
-During a move, relays for both the old and the new destination can start, and each event goes to
-only one of the two. After you have deployed the new relays, end the move with -finish. To cancel
-a move, run the command with the old destination.
+const aboutMove = `Semel records the destination that an outbox publishes to, and a relay configured with a different
+destination fails to start. To switch destinations, start a move with this command. During the
+move, relays can start with either the old or the new destination, and each event is published to
+only one of them. After you have deployed the new relays, complete the move with -finish. To
+cancel a move, run the command with the old destination.
 
-DESTINATION is kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL. For
-RabbitMQ's default exchange, write amq.default. If the relay routes events by aggregate type,
-write '*' as the second word, or 'PREFIX*' if "semel relay" adds a prefix. If the relay uses your
-own routing function, give only the first word, such as kafka. A relay that fails to start prints
-its destination in a form that contains no secrets.
+DESTINATION is one of kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL.
+There are three special cases:
 
-The database role needs the relay privileges. See "semel migrate grants".`
+  - For RabbitMQ's default exchange, use amq.default as the exchange name.
+  - If the relay routes events by aggregate type, use '*' as the second word. If "semel relay"
+    also adds a prefix, use 'PREFIX*'.
+  - If the relay uses your own routing function, specify only the first word, such as kafka.
+
+When a relay fails to start because of its destination, it prints that destination with any
+secrets removed.
+
+The database role must have the relay privileges. See "semel migrate grants".`
 
 func outboxMove(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	finish := c.flags.Bool("finish", false, "end the move, so that a relay with the old destination fails to start")
+	finish := c.flags.Bool("finish", false, "complete the move, after which relays configured with the old destination fail to start")
 	byFlag := c.byFlag()
 	confirmed := c.confirmFlags("destinations")
 	return func(ctx context.Context) error {

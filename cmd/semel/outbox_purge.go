@@ -64,14 +64,14 @@ type archiveFlags struct {
 
 func declareArchive(c *invocation) *archiveFlags {
 	f := &archiveFlags{retain: age(3650 * 24 * time.Hour)}
-	c.flags.Func("archive", "archive events in this `folder` and verify the files before purging", func(dir string) error {
+	c.flags.Func("archive", "before purging events, archive them to this `folder` and verify the files", func(dir string) error {
 		if dir == "" { // probably an unset shell variable
 			return errors.New("the folder name is empty")
 		}
 		f.dir = dir
 		return nil
 	})
-	c.flags.Var(&f.retain, "retain", "with -archive: the retention `age` to record in the manifests")
+	c.flags.Var(&f.retain, "retain", "with -archive: record in each manifest that the files should be kept until they reach this `age`")
 	return f
 }
 
@@ -96,17 +96,17 @@ type publisherFlags struct {
 
 func declarePublisher(c *invocation) *publisherFlags {
 	f := &publisherFlags{wait: age(3 * time.Minute)}
-	c.flags.Func("published-by", "first mark as published the events that Debezium has confirmed through this replication `slot`; needs the relay privileges", func(slot string) error {
+	c.flags.Func("published-by", "first, mark events as published if Debezium has confirmed them through this replication `slot`; requires the relay privileges", func(slot string) error {
 		if slot == "" { // probably an unset shell variable
 			return errors.New("the slot name is empty")
 		}
 		f.slot = slot
 		return nil
 	})
-	c.flags.StringVar(&f.cfg.Publication, "publication", "", "with -published-by: the `name` of the connector's publication (default the slot's name)")
-	c.flags.Var(&f.wait, "slot-wait", "with -published-by: the longest `time` to wait for the slot's confirmation")
-	c.flags.BoolVar(&f.cfg.Trust, "trust-slot", false, "with -published-by: also mark events that were written before the slot's start time; any event that the connector never received is then lost")
-	c.flags.BoolVar(&f.cfg.SinceConnect, "since-connect", false, "with -published-by: use the time at which the connector last connected as the slot's start time; needs no superuser")
+	c.flags.StringVar(&f.cfg.Publication, "publication", "", "with -published-by: `name` of the connector's publication (default: the slot name)")
+	c.flags.Var(&f.wait, "slot-wait", "with -published-by: maximum `time` to wait for the connector to confirm events through the slot")
+	c.flags.BoolVar(&f.cfg.Trust, "trust-slot", false, "with -published-by: also mark events written before the slot's start time as published; any event that the connector never received will be lost")
+	c.flags.BoolVar(&f.cfg.SinceConnect, "since-connect", false, "with -published-by: treat the connector's most recent connection time as the slot's start time; use this if you have no superuser access")
 	return f
 }
 

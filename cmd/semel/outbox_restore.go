@@ -15,16 +15,20 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-const aboutRestore = `Each FILE is an archive object (.jsonl.gz) with its manifest in the same folder. All files are verified
-against their manifests first. If any file differs, nothing is restored.
-Restored events stay published or discarded, so no relay publishes them again. The next purge deletes
-them, and archives them again if archiving is on. Use -list to view events without restoring them.
-The database role needs the application and relay privileges ("semel migrate grants").`
+const aboutRestore = `Each FILE is an archive file (.jsonl.gz), and its manifest must be in the same folder. The command
+first verifies all files against their manifests. If any file fails verification, nothing is
+restored.
+
+Restored events keep their published or discarded state, so relays do not publish them again. The
+next purge deletes them, and archives them again if archiving is enabled. To view events without
+restoring them, use -list.
+
+The database role must have the application and relay privileges. See "semel migrate grants".`
 
 func outboxRestore(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	list := c.flags.Bool("list", false, "list the events without restoring them; with -json, include their payloads; needs no database")
+	list := c.flags.Bool("list", false, "list the events without restoring them; with -json, include their payloads; does not require a database connection")
 	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
 	return func(ctx context.Context) error {
 		names := c.args

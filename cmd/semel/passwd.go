@@ -12,21 +12,24 @@ import (
 	"github.com/semel-go/semel/internal/operator/login"
 )
 
-const passwdNote = `In a terminal, the command asks twice for the password. Otherwise it reads the first
-line of standard input. Add the printed line to the file of "semel console -users":
+const passwdNote = `In a terminal, the command prompts for the password twice. Otherwise, it reads the password from
+the first line of standard input. Append the output to the file that you pass to
+"semel console -users":
 
   semel passwd ann -role act >> users
 
-If the file has several lines for one name, the console uses the last line. So you can use the
-same command to change a password or a role. Without -role, the user keeps the role that is
-already in the file. If the command cannot read the file, for example because its output goes to a
-pipe, it uses the role view and tells you so. To remove a user, delete every line with that user's
-name.`
+If the file contains several lines for the same user, the console uses the last one. This means
+that you can use the same command to change a password or a role. To remove a user, delete all of
+that user's lines.
+
+If you omit -role, the command looks up the user's current role in the file that you are appending
+to. If it cannot read that file, for example because the output is piped, it assigns the view role
+and prints a notice.`
 
 // passwd prints a line for the console's file of users.
 func passwd(c *invocation) runFunc {
 	c.takesArguments()
-	given := c.flags.String("role", "", "the user's `role`: view or act; a user with the role act can also perform actions and see payloads (default the role in the file, or else view)")
+	given := c.flags.String("role", "", "the user's `role`: view or act; users with the act role can also perform actions and view payloads (default: the user's current role in the file, otherwise view)")
 	c.offer("role", login.View, login.Act)
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {

@@ -38,7 +38,7 @@ func declarePurge(c *invocation) *purge {
 	c.needsDatabase()
 	c.flags.Var((*age)(&p.older), "older", "delete rows older than this `age`, such as 36h or 14d")
 	c.flags.IntVar(&p.batch, "batch", 10_000, "maximum number of rows per transaction")
-	c.flags.BoolVar(&p.yes, "yes", false, "apply the change; without -yes, only describe it")
+	c.flags.BoolVar(&p.yes, "yes", false, "apply the change; without -yes, the command only describes it")
 	c.flags.BoolVar(&p.asJSON, "json", false, "print JSON")
 	return p
 }

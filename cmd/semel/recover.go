@@ -21,17 +21,17 @@ import (
 // again, or "go back" to. For other sources it is a span of time, whose messages must be sent again. A topic
 // is "in doubt" if it has a new id, and so may have been recreated. See [lostcommits.State].
 
-const recoverNote = `A consumer detects lost commits when it runs on the new or restored database, so start your
-consumers before you run this command.
+const recoverNote = `Start your consumers before you run this command, because a consumer detects lost commits only
+when it runs against the new or restored database.
 
 The command also lists records that Kafka deleted before they were consumed. These records cannot
-be read again, so you can only close such a loss with -accept.
+be read again, so the only way to resolve this kind of loss is to acknowledge it with -accept.
 
-Without -yes or -accept, the command only shows the losses. With either flag, the database role
-needs the application privileges. See "semel migrate grants".`
+Without -yes or -accept, the command only lists the losses. With either flag, the database role
+must have the application privileges. See "semel migrate grants".`
 
 func recoverCodes() exitCodes {
-	return exitCodes{zero: "no loss needs a decision, or the decision was recorded", one: "a loss needs a decision, or the command failed"}
+	return exitCodes{zero: "no loss requires a decision, or your decision was recorded", one: "a loss still requires a decision (-yes or -accept), or the command failed"}
 }
 
 // recoverCommand is semel recover with its command line.
@@ -45,10 +45,10 @@ type recoverCommand struct {
 func recoverLosses(c *invocation) runFunc {
 	r := &recoverCommand{invocation: c}
 	c.needsDatabase()
-	c.flags.StringVar(&r.consumer, "consumer", "", "only the losses of the consumer with this `name` (default all)")
-	c.flags.StringVar(&r.topic, "topic", "", "the `name` of a topic whose ID has changed; add -yes if the topic was recreated, or -accept if it was not")
-	c.flags.BoolVar(&r.yes, "yes", false, "rewind the Kafka consumers, so that they reprocess the lost records")
-	c.flags.BoolVar(&r.accept, "accept", false, "accept the losses without rewinding the consumers; the messages stay lost unless you resend them")
+	c.flags.StringVar(&r.consumer, "consumer", "", "select only losses for the consumer with this `name` (default: all consumers)")
+	c.flags.StringVar(&r.topic, "topic", "", "`name` of a Kafka topic whose topic ID has changed; add -yes if the topic was recreated, or -accept if it was not")
+	c.flags.BoolVar(&r.yes, "yes", false, "rewind the Kafka consumers so that they reprocess the affected records")
+	c.flags.BoolVar(&r.accept, "accept", false, "accept the losses without rewinding the consumers; the affected messages remain lost unless you resend them")
 	c.flags.BoolVar(&r.asJSON, "json", false, "print JSON")
 	by := c.byFlag()
 	return func(ctx context.Context) error {

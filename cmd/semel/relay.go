@@ -16,23 +16,24 @@ import (
 // A relay publishes the events of the outbox. Several relays divide the events into shards, and each
 // reserves its shards for a limited time, the lease. An attempt to publish must end within that lease.
 
-const relayNote = `The relay logs JSON to standard error, with durations in nanoseconds.
+const relayNote = `The relay writes JSON logs to standard error, with durations in nanoseconds.
 
 Timeouts and shutdown:
 
-Raise -attempt-timeout if large events, a quota or a distant broker cause timeouts. It may be at
-most half of -lease, because an attempt must end while the relay still owns its events.
+Increase -attempt-timeout if publishing times out because of large events, a quota or a distant
+broker. The timeout cannot exceed half of -lease, because each attempt must finish while the relay
+still holds the lease on its events.
 
-On SIGTERM, the relay finishes the events that it is sending, and leaves the rest to other
-relays. During an outage, each stage of the shutdown can last until its limit:
+On SIGTERM, the relay finishes publishing its in-flight events and leaves the rest to other
+relays. During an outage, each shutdown stage can take up to the time shown:
 
-  1. The attempts in progress finish, within -attempt-timeout.
-  2. The relay records the confirmed events, within 20 seconds.
-  3. The relay releases its leases, within 10 seconds.
-  4. The relay closes its connection to the broker, within 5 seconds.
+  1. Finish the attempts in progress: -attempt-timeout.
+  2. Record the acknowledged events in the database: 20 seconds.
+  3. Release the leases: 10 seconds.
+  4. Close the broker connection: 5 seconds.
 
-After a SIGKILL, the relay's events wait until its -lease ends, and some of them are published
-again under the same id.
+If the relay is killed with SIGKILL, its events wait until the lease expires (see -lease). Some of
+them are then published a second time, with the same id.
 
 `
 
@@ -62,14 +63,14 @@ func relay(c *invocation) runFunc {
 	http := declareHTTP(c)
 	archive := declareArchive(c)
 	cfg := outbox.RelayConfig{}
-	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default host and process id)")
-	c.flags.IntVar(&cfg.Batch, "batch", 100, "how many events to read and publish at once")
-	c.flags.IntVar(&cfg.MaxBlocked, "max-blocked", 1000, "how many aggregates of one type may be blocked by failed events; at this limit, the relay only retries the failed events of that type")
-	lease := c.flags.Duration("lease", 0, "how long the events of a killed relay wait until another relay takes over (default 12s, or 1m under overload or if -attempt-timeout exceeds 5s, and at least twice -attempt-timeout)")
-	c.flags.DurationVar(&cfg.AttemptTimeout, "attempt-timeout", 0, "how long one attempt to publish may take; at most half of -lease (default 5s; HTTP: 25s)")
-	fromLog := c.flags.Bool("replication", false, "stream the WAL by logical replication, and poll only while it is unavailable")
+	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default: the host name and process id)")
+	c.flags.IntVar(&cfg.Batch, "batch", 100, "number of events to read and publish at a time")
+	c.flags.IntVar(&cfg.MaxBlocked, "max-blocked", 1000, "maximum number of aggregates of one type that can be blocked by failed events; once a type reaches this limit, the relay retries its failed events but publishes no others of that type")
+	lease := c.flags.Duration("lease", 0, "how long events wait for another relay to take over if this relay is killed; the default is 12s, rises to 1m under overload or if -attempt-timeout exceeds 5s, and is always at least twice -attempt-timeout")
+	c.flags.DurationVar(&cfg.AttemptTimeout, "attempt-timeout", 0, "timeout for each publish attempt; cannot exceed half of -lease (default 5s, or 25s for HTTP)")
+	fromLog := c.flags.Bool("replication", false, "read events from the WAL using logical replication, and fall back to polling only while replication is unavailable")
 	retention := age(7 * 24 * time.Hour)
-	c.flags.Var(&retention, "retention", "purge events at this `age` after their publication, such as 36h or 14d; 0 keeps all events")
+	c.flags.Var(&retention, "retention", "purge events when they reach this `age`, measured from publication, such as 36h or 14d; use 0 to keep all events")
 	monitor := declareMonitor(c)
 	return func(ctx context.Context) error {
 		cfg.Retention = time.Duration(retention)

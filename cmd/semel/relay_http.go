@@ -36,10 +36,10 @@ const (
 
 func declareHTTP(c *invocation) *httpFlags {
 	f := &httpFlags{}
-	c.flags.StringVar(&f.url, "http", "", "post each event to this `URL`, signed with $"+webhookSecretVariable+" (whsec_...; during a rotation, give several secrets separated by spaces); if the URL contains a password, prefer $"+webhookVariable)
-	c.flags.DurationVar(&f.timeout, "http-timeout", 0, "HTTP: how long the endpoint may take to respond (default "+defaultHTTPTimeout.String()+", or four fifths of -attempt-timeout)")
-	c.flags.IntVar(&f.atOnce, "http-at-once", 0, "HTTP: maximum number of concurrent requests, one per aggregate (default 100)")
-	c.flags.BoolVar(&f.plainText, "http-allow-plain", false, "HTTP: allow a remote URL without TLS; an attacker on the network can read events and forge responses")
+	c.flags.StringVar(&f.url, "http", "", "post each event to this `URL`, signed with $"+webhookSecretVariable+" (whsec_...); to rotate secrets, list several in that variable, separated by spaces; if the URL contains a password, set $"+webhookVariable+" instead")
+	c.flags.DurationVar(&f.timeout, "http-timeout", 0, "HTTP: how long to wait for the endpoint to respond (default "+defaultHTTPTimeout.String()+", or four fifths of -attempt-timeout if that flag is set)")
+	c.flags.IntVar(&f.atOnce, "http-at-once", 0, "HTTP: maximum number of concurrent requests, with at most one per aggregate (default 100)")
+	c.flags.BoolVar(&f.plainText, "http-allow-plain", false, "HTTP: allow a remote URL without TLS; this lets an attacker on the network read events and forge responses")
 	return f
 }
 

@@ -18,36 +18,39 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-const kafkaNote = `Kafka's TLS and login:
+const kafkaNote = `Kafka TLS and login:
 
-Certificates and keys are PEM files, and the key must have no passphrase. The CAs in -kafka-ca
-replace those of the system. Put any intermediate CAs into the file of -kafka-cert. To convert
-a PKCS #12 file, run:
+Certificates and keys must be PEM files, and the key must not be protected by a passphrase. If you
+set -kafka-ca, its CAs are used instead of the system CAs. Include any intermediate CA
+certificates in the -kafka-cert file. To convert a PKCS #12 file, run:
 
   openssl pkcs12 -in user.p12 -nodes -out user.pem
 
-Each new connection reads the files again, so a renewed certificate needs no restart. While a
-certificate and its key do not match, new connections fail.
+The files are reloaded for each new connection, so you can renew a certificate without a restart.
+If the certificate and key do not match, new connections fail until they do.
 
-With -kafka-login oauthbearer, the command requests tokens with the "client credentials" grant,
-and reads the file with the secret again for each token. The token endpoint must use HTTPS
-unless it is on loopback, and must not redirect. Its certificate may come from a CA of the
-system or from one in -kafka-ca.
+With -kafka-login oauthbearer, the command requests tokens using the OAuth "client credentials"
+grant. If the client secret is in a file, the file is reloaded for each token request. The token
+endpoint must not redirect, and must use HTTPS unless it is on a loopback address. Its certificate
+can be issued by either a system CA or a CA in -kafka-ca.
 
-All connections share one token. When three quarters of the token's lifetime have passed, the
-command requests a new token at its next login to a broker. If the renewal fails, the old token is
-used until it expires. A token without expires_in, or one that a broker has refused, is kept for
-only a minute.
+All connections share one token. Once three quarters of the token's lifetime has elapsed, the
+command requests a new token the next time it logs in to a broker. If that request fails, the old
+token is used until it expires. If a token has no expires_in field, or a broker has rejected it,
+it is reused only until it is one minute old.
 
-The command fails to start if a file is unusable or credentials are missing. If a broker or the
-token endpoint refuses a running relay, the relay treats that as an outage, and logs the setting
-to change. The relay does the same if the brokers reject the compression codec, or if it has no
-permission to write to any topic. According to Kafka's manual, brokers before version 2.8 also
-require the permission IdempotentWrite on the cluster.
+The command fails to start if a file is unusable or credentials are missing. Once it is running,
+the relay treats each of the following as an outage, and logs which setting to change:
 
-An event that is larger than -kafka-batch-bytes is quarantined. The limit applies to the size
-before compression. If you set the limit to 1 MB or more, it also limits the size of each request
-to Kafka.
+  - A broker or the token endpoint denies access to the relay.
+  - The brokers reject the compression codec.
+  - There is no topic that the relay has permission to write to.
+
+According to the Kafka documentation, brokers older than version 2.8 also require the
+IdempotentWrite permission on the cluster.
+
+Events larger than -kafka-batch-bytes are quarantined. The limit applies to the uncompressed size.
+If you set it to 1 MB or more, it also limits the size of each request to Kafka.
 
 `
 
@@ -86,11 +89,11 @@ func declareProducer(c *invocation) *producerFlags {
 	f := &producerFlags{}
 	f.connection.Declare(c.flags, "publish to Kafka")
 	c.offer("kafka-login", kafkaconn.Logins()...)
-	c.flags.StringVar(&f.topic, "topic", "", "Kafka: publish all events to this `topic` (default a topic named after each event's aggregate type)")
-	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` to put before the aggregate type in the name of each topic")
+	c.flags.StringVar(&f.topic, "topic", "", "Kafka: publish all events to this `topic` (default: a topic named after each event's aggregate type)")
+	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` to prepend to the aggregate type to form each topic name")
 	c.flags.StringVar(&f.compression, "kafka-compression", "", "Kafka: compress with this `codec`: none, gzip, snappy, lz4 or zstd (default snappy)")
 	c.offer("kafka-compression", slices.Sorted(maps.Keys(compressions))...)
-	c.flags.IntVar(&f.batchBytes, "kafka-batch-bytes", 0, "Kafka: maximum size of a batch in `bytes`, which also limits the size of an event (default 1 MB for a batch; a larger event of up to 32 MB is sent alone)")
+	c.flags.IntVar(&f.batchBytes, "kafka-batch-bytes", 0, "Kafka: maximum size of a batch, and of a single event, in `bytes`; by default, batches are limited to 1 MB, and larger events of up to 32 MB are sent individually")
 	return f
 }
 

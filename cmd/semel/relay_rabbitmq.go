@@ -37,11 +37,11 @@ var routingKeys = map[string]func(*handler.Message) string{
 
 func declareRabbitMQ(c *invocation) *rabbitMQFlags {
 	f := &rabbitMQFlags{}
-	c.flags.StringVar(&f.url, "amqp", "", "publish to RabbitMQ at this `URL`, which may list several nodes; prefer $"+amqpVariable+" if it contains a password")
-	c.flags.StringVar(&f.exchange, "exchange", "", "RabbitMQ: publish all events to this `exchange` (default RabbitMQ's default exchange)")
-	c.flags.BoolVar(&f.byType, "exchange-by-type", false, "RabbitMQ: publish to the exchange that has the name of an event's aggregate type")
-	c.flags.StringVar(&f.prefix, "exchange-prefix", "", "RabbitMQ: like -exchange-by-type, but put this `text` before the aggregate type")
-	c.flags.StringVar(&f.key, "routing-key", "", "RabbitMQ: the event field to use as routing `key`: type, aggregate-type or aggregate-id (default type)")
+	c.flags.StringVar(&f.url, "amqp", "", "publish to RabbitMQ at this `URL`, which can list several nodes; if the URL contains a password, set $"+amqpVariable+" instead")
+	c.flags.StringVar(&f.exchange, "exchange", "", "RabbitMQ: publish all events to this `exchange` (default: RabbitMQ's default exchange)")
+	c.flags.BoolVar(&f.byType, "exchange-by-type", false, "RabbitMQ: publish each event to the exchange named after its aggregate type")
+	c.flags.StringVar(&f.prefix, "exchange-prefix", "", "RabbitMQ: like -exchange-by-type, but prepend this `text` to the aggregate type")
+	c.flags.StringVar(&f.key, "routing-key", "", "RabbitMQ: event field to use as the routing `key`: type, aggregate-type or aggregate-id (default type)")
 	c.offer("routing-key", slices.Sorted(maps.Keys(routingKeys))...)
 	return f
 }

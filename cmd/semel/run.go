@@ -76,53 +76,57 @@ type command struct {
 type runFunc func(ctx context.Context) error
 
 // asApplication is the help note of commands that change rows.
-const asApplication = `This command changes data, so its database role needs the application privileges. The read-only
-operator privileges are not enough. See "semel migrate grants".`
+const asApplication = `This command modifies data, so the database role must have the application privileges. The
+read-only operator privileges are not sufficient. See "semel migrate grants".`
 
-const rootNote = `In a terminal, lists shorten long texts to fit the line. If the output goes to a pipe or a file,
-lists print each text in full, so "semel dlq list | grep timeout" works. Columns are then padded
-to at most 120 characters. The columns may change between releases, so scripts should use -json.
-If Semel cannot determine a count, it prints "unknown", or null in JSON.
+const rootNote = `In a terminal, list commands truncate long values to fit the screen. If you redirect the output to
+a pipe or a file, they print every value in full, so "semel dlq list | grep timeout" works as
+expected. In redirected output, no column is padded to more than 120 characters. Columns might
+change between releases, so use -json in scripts. If Semel cannot determine a count, it prints
+"unknown" (null in JSON).
 
-The show commands print only the first 16 KiB of a payload. With -json, they print the whole
-payload in the field payload or payload_base64. The preview of a change ends with the same
-warnings that the console shows. With -json, those warnings go to standard error.
+The show commands print only the first 16 KiB of a payload. With -json, they print the entire
+payload in the payload or payload_base64 field.
 
-In a terminal, imports, purges and restores draw a progress bar on standard error. With -json,
-with TERM=dumb, or if standard error is redirected, imports and purges print a line every 10
-seconds instead.
+When a command previews a change, it prints the same warnings as the web console. With -json,
+these warnings are written to standard error.
 
-A second SIGTERM ends a command immediately, unless it arrives within 2 seconds of the first. Such
-an early signal is ignored, because a supervisor and a wrapper script often both send SIGTERM.`
+In a terminal, imports, purges and restores display a progress bar on standard error. There is no
+progress bar if you pass -json, set TERM=dumb or redirect standard error. In those cases, imports
+and purges print a progress line every 10 seconds instead.
+
+To stop a command immediately, send it a second SIGTERM at least 2 seconds after the first. A
+second signal that arrives sooner is ignored, because it is common for a supervisor and a wrapper
+script to both send SIGTERM.`
 
 func root() command {
 	return command{
-		name: "semel", summary: "Manage the tables, dead letters and outbox of Semel.", note: rootNote, group: commands(),
-		exits: exitCodes{two: "the command line is invalid; for check, doctor and erase, 2 instead means that they found a problem"},
+		name: "semel", summary: "Manage Semel's tables, dead letters and outbox.", note: rootNote, group: commands(),
+		exits: exitCodes{two: "the command line is invalid; for check, doctor and erase, code 2 instead means that a problem was found"},
 	}
 }
 
 func commands() []command {
 	return []command{
-		{name: "status", section: looking, synopsis: " [flags]", summary: "Show the overview: issues, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
+		{name: "status", section: looking, synopsis: " [flags]", summary: "Show an overview of issues, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
 		{name: "show", section: looking, synopsis: " ID [flags]", summary: "Show what happened to a message, an event or a key, across all consumers.", note: historyNote, exits: historyCodes(), declare: showHistory},
-		{name: "check", section: looking, synopsis: " [flags]", summary: "Check whether any action is required, and report the answer as an exit code.", note: checkNote, exits: monitorCodes("no action is required, or no limit is exceeded", "action is required, or a limit is exceeded"), declare: check},
-		{name: "doctor", section: looking, synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", note: doctorNote, exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
-		{name: "console", section: looking, synopsis: " [flags]", summary: "Serve the web console for operators until interrupted.", note: consoleNote + probesNote, exits: serverCodes(), declare: serveConsole},
-		{name: "audit", section: looking, summary: "List the actions of operators, including each time that they viewed a payload.", group: auditCommands()},
+		{name: "check", section: looking, synopsis: " [flags]", summary: "Check whether any action is required, and report the result as an exit code.", note: checkNote, exits: monitorCodes("no action is required, or no limit is exceeded", "action is required, or a limit is exceeded"), declare: check},
+		{name: "doctor", section: looking, synopsis: " [flags]", summary: "Find settings that could cause lost or duplicate messages, and suggest fixes.", note: doctorNote, exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
+		{name: "console", section: looking, synopsis: " [flags]", summary: "Run the web console until interrupted.", note: consoleNote + probesNote, exits: serverCodes(), declare: serveConsole},
+		{name: "audit", section: looking, summary: "Show the audit log of operator actions, including payload views.", group: auditCommands()},
 		{name: "dlq", section: repairing, summary: "Manage dead letters: messages that could not be handled.", group: dlqCommands()},
-		{name: "inbox", section: repairing, summary: "Manage stored messages and the ids of processed messages.", group: inboxCommands()},
+		{name: "inbox", section: repairing, summary: "Manage messages waiting in the inbox, and the ids of processed messages.", group: inboxCommands()},
 		{name: "outbox", section: repairing, summary: "Manage the events in the outbox.", group: outboxCommands()},
 		{name: "calls", section: repairing, summary: "Inspect external calls and resolve those with an unknown outcome.", group: callsCommands()},
 		{name: "consumer", section: repairing, summary: "List, pause, resume, retire and split consumers.", group: consumerCommands()},
-		{name: "recover", section: repairing, synopsis: " [-yes | -accept] [flags]", summary: "Show the database commits lost in a failover or restore, and reprocess their messages.", note: recoverNote, exits: recoverCodes(), declare: recoverLosses},
-		{name: "erase", section: repairing, synopsis: " -key KEY | -text TEXT [flags]", summary: "Remove one person's data from the tables.", note: eraseNote, exits: eraseCodes(), declare: erase},
-		{name: "migrate", section: settingUp, summary: "Create and change the tables.", group: migrateCommands()},
-		{name: "import", section: settingUp, synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Import the ids of already processed messages from your own table.", note: importNote, declare: importIDs},
+		{name: "recover", section: repairing, synopsis: " [-yes | -accept] [flags]", summary: "Show commits lost in a failover or restore, and reprocess the affected messages.", note: recoverNote, exits: recoverCodes(), declare: recoverLosses},
+		{name: "erase", section: repairing, synopsis: " -key KEY | -text TEXT [flags]", summary: "Erase one person's data from Semel's tables.", note: eraseNote, exits: eraseCodes(), declare: erase},
+		{name: "migrate", section: settingUp, summary: "Create and migrate Semel's tables.", group: migrateCommands()},
+		{name: "import", section: settingUp, synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Import the ids of previously processed messages from your own table.", note: importNote, declare: importIDs},
 		{name: "relay", section: settingUp, synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", note: relayNote + kafkaNote + probesNote, exits: serverCodes(), declare: relay},
-		{name: "passwd", section: settingUp, synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's users file.", note: passwdNote, declare: passwd},
-		{name: "completion", section: settingUp, summary: "Print a script that completes commands and flags in a shell.", note: completionNote, group: completionCommands()},
-		{name: "version", section: settingUp, synopsis: " [flags]", summary: "Print the version of this program and of its schema.", note: versionNote, declare: printVersion},
+		{name: "passwd", section: settingUp, synopsis: " NAME [flags]", summary: "Hash a password and print an entry for the console's users file.", note: passwdNote, declare: passwd},
+		{name: "completion", section: settingUp, summary: "Print a shell completion script for commands and flags.", note: completionNote, group: completionCommands()},
+		{name: "version", section: settingUp, synopsis: " [flags]", summary: "Print the program version and its schema version.", note: versionNote, declare: printVersion},
 	}
 }
 

@@ -21,9 +21,9 @@ import (
 
 // semel show prints the history of one id or key at all consumers.
 
-const historyNote = `ID can be a message id, an event id, a key, an aggregate id, a correlation id, the name of a
-timer, or the idempotency key of a request or a call. For a webhook, you can leave out the prefix
-that its preset adds, such as "stripe:". If ID begins with a dash, put -- before it.
+const historyNote = `ID can be a message id, an event id, a key, an aggregate id, a correlation id, a timer name, or
+the idempotency key of a request or a call. For a webhook, you can omit the provider prefix, such
+as "stripe:". If ID starts with a dash, put -- before it.
 
 The command never prints payloads or responses.`
 
@@ -35,8 +35,8 @@ func showHistory(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON, with binary data encoded as base64")
-	details := c.flags.Bool("details", false, "print every step of every message; otherwise, in a terminal, a result with more than "+strconv.Itoa(maxDetailed)+" messages shows only one row for each")
-	aggregateType := c.flags.String("aggregate-type", "", "search for ID only among the aggregates of this `type`")
+	details := c.flags.Bool("details", false, "print the full history of every message; by default, terminal output shows only one row per message if more than "+strconv.Itoa(maxDetailed)+" messages match")
+	aggregateType := c.flags.String("aggregate-type", "", "search for ID only among aggregates of this `type`")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(c.args))

@@ -22,15 +22,15 @@ import (
 // Package health reads the state of an installation in parts, such as the dead letters or the events, and
 // each part can fail alone. The overview adds the concerns: the problems found in that state.
 
-const statusNote = `The command shows the same overview as the console: issues, error groups of dead letters,
-unfinished bulk operations, consumers and unpublished events. With -json, the output also counts
-each consumer's stored messages by state.
+const statusNote = `The command shows the same overview as the console: issues, dead letter error groups, unfinished
+bulk operations, consumers and unpublished events. With -json, the output also includes the number
+of inbox messages in each state for each consumer.
 
-If you need an exit code that shows whether action is required, use "semel check". To check your
-settings, use "semel doctor".`
+If you need an exit code that indicates whether action is required, use "semel check". To check
+your settings, use "semel doctor".`
 
 func statusCodes() exitCodes {
-	return exitCodes{zero: "the whole status was read, even if it shows an issue that requires action", one: "a part of the status could not be read, or the command failed"}
+	return exitCodes{zero: "the full status was retrieved, even if it shows an issue that requires action", one: "part of the status could not be retrieved, or the command failed"}
 }
 
 // overviewTimeout bounds the read of the state, so that the command also answers while a table is locked.

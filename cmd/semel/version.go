@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const versionNote = `The version is the tag or the commit from which the program was built. It ends in +dirty if the
-working tree had uncommitted changes.`
+const versionNote = `The version is the tag or commit that the program was built from. It ends in +dirty if the working
+tree had uncommitted changes.`
 
 func printVersion(c *invocation) runFunc {
 	asJSON := c.flags.Bool("json", false, "print JSON")

@@ -40,17 +40,17 @@ type Flags struct {
 
 // Declare adds the flags of the connection. purpose begins the help of -kafka.
 func (f *Flags) Declare(flags *flag.FlagSet, purpose string) {
-	flags.StringVar(&f.Brokers, "kafka", "", purpose+"; seed broker `addresses`, host:port,... (default $"+BrokersVariable+")")
+	flags.StringVar(&f.Brokers, "kafka", "", purpose+"; specify the seed broker `addresses` as host:port,... (default $"+BrokersVariable+")")
 	flags.BoolVar(&f.tls, "kafka-tls", false, "Kafka: connect with TLS")
-	flags.StringVar(&f.files.ca, "kafka-ca", "", "Kafka: connect with TLS, and trust the CAs in this PEM `file` (default those of the system)")
+	flags.StringVar(&f.files.ca, "kafka-ca", "", "Kafka: connect with TLS, and trust the CAs in this PEM `file` (default: the system CAs)")
 	flags.StringVar(&f.files.cert, "kafka-cert", "", "Kafka: connect with TLS, and present the client certificate in this PEM `file`")
-	flags.StringVar(&f.files.key, "kafka-key", "", "Kafka: the PEM `file` with the certificate's key (default the file of -kafka-cert)")
-	flags.StringVar(&f.login, "kafka-login", "", "Kafka: log in with this `mechanism`: plain, scram-sha-256 or scram-sha-512, which log in as $"+userVariable+" with $"+passwordVariable+
-		"; or oauthbearer, which logs in as $"+oauthIDVariable+" with $"+oauthSecretVariable+" or $"+oauthSecretFileVariable)
-	flags.StringVar(&f.oauth.url, "kafka-oauth-url", "", "Kafka: the `URL` of the token endpoint, for -kafka-login oauthbearer")
-	flags.StringVar(&f.oauth.scopes, "kafka-oauth-scopes", "", "Kafka: request a token with these `scopes`, a,b,...")
-	flags.StringVar(&f.oauth.audience, "kafka-oauth-audience", "", "Kafka: request a token for this `audience`, as Auth0 requires")
-	flags.StringVar(&f.oauth.extensions, "kafka-oauth-extensions", "", "Kafka: send these SASL `extensions` with the token, name=value,...")
+	flags.StringVar(&f.files.key, "kafka-key", "", "Kafka: PEM `file` containing the private key for the client certificate (default: the -kafka-cert file)")
+	flags.StringVar(&f.login, "kafka-login", "", "Kafka: SASL `mechanism` to log in with; plain, scram-sha-256 and scram-sha-512 use $"+userVariable+" and $"+passwordVariable+
+		"; oauthbearer uses $"+oauthIDVariable+" and either $"+oauthSecretVariable+" or $"+oauthSecretFileVariable)
+	flags.StringVar(&f.oauth.url, "kafka-oauth-url", "", "Kafka: token endpoint `URL` for -kafka-login oauthbearer")
+	flags.StringVar(&f.oauth.scopes, "kafka-oauth-scopes", "", "Kafka: request a token with these comma-separated `scopes`")
+	flags.StringVar(&f.oauth.audience, "kafka-oauth-audience", "", "Kafka: request a token for this `audience` (required by Auth0)")
+	flags.StringVar(&f.oauth.extensions, "kafka-oauth-extensions", "", "Kafka: send these SASL `extensions` with the token, in the form name=value,...")
 }
 
 // Given reports whether the command line has one of the flags.
