@@ -146,7 +146,7 @@ commands() {
 	local help sub name="semel${*:+ $*}"
 	help=$("$tmp/semel" "$@" -h 2>&1)
 	echo "$name"
-	awk -F '\t' -v name="$name" '/^  -/ { n = split($1, word, " "); print name, word[1] (n > 1 ? " VALUE" : "") }' <<<"$help"
+	awk -F '\t' -v name="$name" '/^  -[a-z]/ { n = split($1, word, " "); print name, word[1] (n > 1 ? " VALUE" : "") }' <<<"$help"
 	for sub in $(awk '/^Usage: .* COMMAND$/ { group = 1 } /^Example/ { group = 0 } group && /^  [a-z]/ { print $1 }' <<<"$help"); do
 		commands "$@" "$sub"
 	done
