@@ -35,7 +35,7 @@ type SourceConfig struct {
 	// WindowRecords and WindowBytes are the limits on the number and total size of records that
 	// this source has fetched but not yet committed. Each partition has an equal share of these
 	// limits. The source stops fetching a partition when it reaches either limit, and resumes when
-	// usage falls to half of both limits. They default to 10,000 records and 64 MB.
+	// usage falls to half of both limits. They default to 10,000 records and 64 MiB.
 	//
 	// WindowRecords also determines how many records are marked as redelivered after a crash, so
 	// use the same value in all processes of a group.

@@ -216,7 +216,7 @@ type PublisherConfig struct {
 
 	// MaxPayload is the maximum payload size that the publisher sends, in bytes. A larger message
 	// fails permanently without being sent. If the broker's max_message_size is lower, a message
-	// above that size also fails permanently, but only after it has been sent. Defaults to 16 MB.
+	// above that size also fails permanently, but only after it has been sent. Defaults to 16 MiB.
 	MaxPayload int
 
 	// --- Connection and logging ---

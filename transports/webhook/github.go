@@ -43,7 +43,7 @@ var errNoField = errors.New("form must be valid and have exactly one payload fie
 //
 // GitHub waits 10 seconds and does not retry after an error. An operator must
 // request a redelivery within 3 days. The initial ping is acknowledged and
-// ignored, unless [Config.Types] lists it. [Config.MaxBody] defaults to 25 MB,
+// ignored, unless [Config.Types] lists it. [Config.MaxBody] defaults to 25 MiB,
 // GitHub's maximum, as does the inbox's MaxPayload. A hook set to
 // application/x-www-form-urlencoded sends its JSON in a form field; see [FormPayload].
 //

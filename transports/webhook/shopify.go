@@ -29,7 +29,7 @@ import (
 //
 // Shopify waits 5 seconds for a response, so [Config.Timeout] defaults to 3 seconds.
 // It retries for 4 hours, which the default retention covers.
-// A product can have 2,048 variants, so [Config.MaxBody] defaults to 25 MB.
+// A product can have 2,048 variants, so [Config.MaxBody] defaults to 25 MiB.
 //
 // Open point: an older page of Shopify deduplicates by X-Shopify-Event-Id. The preset follows the
 // current page, so the notification of each subscription runs.
