@@ -25,7 +25,7 @@ validation:
 # The pages send no request to another host. Web fonts would, and so would repo_url, which shows GitHub's stars.
 theme:
   font: false
-  custom_dir: .site/assets # scripts/site.sh copies Mermaid and tables.css there
+  custom_dir: .site/assets # scripts/site.sh copies Mermaid and layout.css there
   features:
     - content.code.copy
     - navigation.footer
@@ -37,7 +37,7 @@ theme:
       scheme: slate
 
 extra_css:
-  - tables.css
+  - layout.css
 
 extra:
   social:

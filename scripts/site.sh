@@ -51,5 +51,5 @@ esac
 mkdir -p .site/assets
 install_generator
 install_mermaid
-cp scripts/site/tables.css .site/assets/
+cp scripts/site/layout.css .site/assets/
 PYTHONPATH=$PWD/scripts/site PYTHONPYCACHEPREFIX=$PWD/.site/pycache exec .site/venv/bin/zensical "${arguments[@]}"

@@ -15,6 +15,7 @@ from zensical.extensions.context import ContextPreprocessor
 ROOT = Path(__file__).resolve().parents[2]
 INDEX = "docs/README.md"
 DECISIONS = "docs/contributing/adr"
+DIAGRAM = 'class="mermaid"'
 
 PAGE_LINK = re.compile(r"\[([^]]+)\]\(([^)#:]+\.md)\)")
 # SHORT_INDENT matches a block or a nested list that is indented by one to three spaces.
@@ -99,11 +100,19 @@ class PageAdapter(Treeprocessor):
             image.set("src", self.address(page.path, image.get("src", "")))
         if any(fnmatch(page.path, pattern) for pattern in self.unsearched):
             page.meta["search"] = {"exclude": True}
+        self.adapt_diagrams(root, page.path)
+
+    def adapt_diagrams(self, root, page: str):
+        """Keeps the source of the page's diagrams out of the search, and loads Mermaid if the page has a diagram."""
+        blocks = self.md.htmlStash.rawHtmlBlocks
+        diagrams = [i for i, block in enumerate(blocks) if DIAGRAM in str(block)]
+        for i in diagrams:
+            blocks[i] = blocks[i].replace(DIAGRAM, f"{DIAGRAM} data-search-exclude")
 
         # The theme fetches Mermaid from another host unless the page has already loaded it.
-        # The file is large, so only pages with a diagram load it.
-        if any('class="mermaid"' in str(block) for block in self.md.htmlStash.rawHtmlBlocks):
-            SubElement(root, "script", src=posixpath.relpath("mermaid.min.js", posixpath.dirname(page.path) or "."))
+        # The file is large, so other pages do not load it.
+        if diagrams:
+            SubElement(root, "script", src=posixpath.relpath("mermaid.min.js", posixpath.dirname(page) or "."))
 
     def check_indentation(self, page: str):
         """Reports lines that GitHub shows inside a list item, but that would end the item on the site."""
