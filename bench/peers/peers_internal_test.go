@@ -5,7 +5,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -165,4 +167,25 @@ func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 		"[semel.store100.batch1 450/s, river 100/s])")
 	river.goal = goal.AtLeast(8.1)
 	require.Contains(t, benchLine(new(goal.Summary), river.comparisons()[0], onLoopback), "(goal >= 8.1: missed; ")
+}
+
+// The floor of a comparison with the router follows from its own published figure, and not from the common goal.
+func TestComparisons_HaveTheRoutersPublishedFigures(t *testing.T) {
+	t.Parallel()
+
+	page, err := os.ReadFile("../../docs/reference/performance.md")
+	require.NoError(t, err)
+
+	var checked int
+	for _, s := range slices.Concat(kafkaSides(), amqpSides()) {
+		for _, c := range s.comparisons() {
+			row := regexp.MustCompile(`(?m)^\|[^|]*\| ([\d.]+) .*\x60` + regexp.QuoteMeta(c.name) + `\x60`).FindSubmatch(page)
+			require.NotNil(t, row, "the page has no row for %s", c.name)
+			figure, err := strconv.ParseFloat(string(row[1]), 64)
+			require.NoError(t, err)
+			require.InDelta(t, figure, c.goal.Figure(), 0, c.name)
+			checked++
+		}
+	}
+	require.Len(t, routerFigures, checked)
 }

@@ -111,6 +111,11 @@ func (s side) comparisons() (lines []comparison) {
 			lines = append(lines, comparison{name: s.name + ".batch" + over.suffix(), ours: s.batchMatch, theirs: s.name, over: over, goal: s.batchGoal})
 		}
 	}
+	for i, line := range lines {
+		if figure, ok := routerFigures[line.name]; ok {
+			lines[i].goal = line.goal.Published(figure)
+		}
+	}
 	return lines
 }
 

@@ -24,6 +24,12 @@ const (
 	publishedPerCall = 100
 )
 
+// routerFigures has the ratios that docs/reference/performance.md publishes, by the name of their BENCH line.
+var routerFigures = map[string]float64{
+	"kafka.watermill": 0.74, "kafka.watermill_remote": 0.89, "kafka.watermill.batch": 2.1, "kafka.watermill.batch_remote": 2.8,
+	"amqp.watermill": 1.07, "amqp.watermill_remote": 0.98, "amqp.watermill.batch": 2.0, "amqp.watermill.batch_remote": 1.8,
+}
+
 // serviceSides compares a [semel.Service] with Watermill's router on one broker. The router
 // stands between the two services, so that its round is next to each of theirs.
 func serviceSides(name string, open openFunc, routerSettings string, routerModules ...string) []side {
